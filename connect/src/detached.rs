@@ -1,7 +1,8 @@
-//! Calls of plugins that may block for ever.
+//! Plugin calls that may block indefinitely.
 
-/// Runs `work` on a thread of its own: the process would wait for one of tokio's before it ends. `unclaimed` gets a result that
-/// nobody waits for any more. `None` when there is no thread to be had, or `work` panics.
+/// Runs `work` on a dedicated thread, since a tokio blocking thread would delay process exit.
+/// `unclaimed` receives the result if the caller has stopped waiting. Returns `None` if spawning
+/// fails or `work` panics.
 pub(crate) async fn run<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
     unclaimed: impl FnOnce(T) + Send + 'static,

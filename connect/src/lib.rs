@@ -1,32 +1,35 @@
-//! Kafka Connect: a worker that runs source and sink connectors, and the interfaces that connectors are written to.
+//! A Kafka Connect worker for source and sink connectors, and the connector API.
 //!
-//! It knows Kafka through `client` alone. It must not know the broker's insides, Kubernetes, or the command line.
-//! Plugins are written to `connect-api` alone; those with heavy dependencies are crates of their own.
+//! This crate accesses Kafka only through `client`, and must not depend on broker internals,
+//! Kubernetes or the CLI. Plugins depend only on `connect-api`. Those with heavy dependencies live
+//! in separate crates.
 //!
-//! * [`api`]: what a connector, a task, a converter and a record are (the crate `connect-api`).
-//! * [`config`]: the keys of workers and connectors, their validation, their JSON; secrets.
+//! * [`api`]: connector, task, converter and record types (the `connect-api` crate).
+//! * [`config`]: worker and connector configuration, validation and secrets.
 //! * [`converters`]: String, Json, ByteArray and the fixed-width ones.
 //! * [`connectors`]: the file connectors.
-//! * `transforms`: the transformations that a connector names; `providers`: the values that it refers to.
-//! * [`plugins`]: which of these a worker has, by Kafka's names.
-//! * [`herder`]: which connectors and tasks there are: a state machine, and what carries out its commands.
+//! * `transforms`: transformation chains. `providers`: config providers.
+//! * [`plugins`]: plugin lookup by Kafka class name.
+//! * [`herder`]: the state machine and executor that manage connectors and tasks.
 //! * [`runtime`]: runs one task.
 //! * `compat`: deprecated items of release 0.1.
 //! * [`kafka`]: the config, offset and status topic, in Kafka Connect's own formats.
 //! * [`loggers`]: the levels of the process's loggers.
 //! * [`rest`]: the REST API of Kafka Connect 4.x.
-//! * `metrics`: what monitoring reads.
-//! * `membership`: which connectors and tasks of its group a worker runs.
-//! * [`standalone`]: a worker without a group, and its file of offsets.
-//! * [`worker`], `life`, `start`: puts it all together.
+//! * `metrics`: worker metrics.
+//! * `membership`: group membership and assignment.
+//! * [`standalone`]: the standalone worker and its offset file.
+//! * [`worker`], `life`, `start`: worker assembly and lifecycle.
 //!
 //! Invariants:
 //!
-//! * A source's offset is committed only after every record up to it is acknowledged (or given up by the error handler).
-//! * A sink's offset is committed only after the task has flushed everything up to it, and its dead letters are written.
-//! * What the worker runs follows from what it has read in its topics: a killed worker resumes from them.
-//! * What a config provider gives is in no configuration that is stored or shown, and in no message.
-//! * No record and no plugin ends the worker: the task becomes FAILED and says why.
+//! * A source offset is committed only after every record up to it is acknowledged or skipped by
+//!   the error handler.
+//! * A sink's offset is committed only after the task has flushed everything up to it, and its dead
+//!   letters are written.
+//! * The internal topics determine what a worker runs, so a killed worker resumes from them.
+//! * Config provider values never appear in stored or displayed configurations, or in messages.
+//! * No record or plugin can crash the worker. The task becomes FAILED and reports the cause.
 
 mod compat;
 pub mod config;

@@ -1,4 +1,4 @@
-//! The life of a worker in a group: it reads its topics, joins, runs what it is assigned, and leaves.
+//! Lifecycle of a distributed worker: read the topics, join, run the assignment, leave.
 
 mod in_group;
 
@@ -20,13 +20,13 @@ use crate::runtime::overrides;
 use crate::start::{Assembly, Running, Stores};
 use crate::worker::WorkerConfig;
 
-/// How long to wait before a start that failed (no broker yet) is tried again.
+/// Backoff between startup attempts, such as while no broker is available.
 const START_BACK_OFF: Duration = Duration::from_secs(1);
 
-/// How long the last records may take to be written when the worker ends: its brokers may be away.
+/// Timeout for the final flush on shutdown, since brokers may be unavailable.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What a worker has from its start to its end.
+/// State that lasts for the worker's lifetime.
 pub(crate) struct Life {
     pub(crate) config: WorkerConfig,
     pub(crate) settings: WorkerSettings,
@@ -59,7 +59,7 @@ impl Life {
         tokio::join!(close(&producer), left);
     }
 
-    /// Repeats a step of the start until it succeeds, and shows why it has not.
+    /// Retries a startup step until it succeeds, publishing each error.
     pub(crate) async fn keep_trying<T, E: ToString, F: Future<Output = Result<T, E>>>(
         &self,
         step: impl Fn() -> F,
@@ -106,7 +106,8 @@ impl Life {
         let opening = async {
             let of_offsets = spec(OFFSET_STORAGE, &config.offset_topic, config.offset_partitions);
             let offsets = OffsetStore::open(client, producer, &of_offsets, skipped).await?;
-            // Before the statuses: the deletion of an earlier connector of the same name must not remove any.
+            // Read configs first, so that deleting an earlier connector of the same name removes no
+            // statuses.
             let configs = spec(CONFIG_STORAGE, &config.config_topic, 1);
             let configs = TopicLog::start(client, producer, &configs, of_configs).await?;
             configs.check_single_partition()?;
@@ -120,7 +121,7 @@ impl Life {
     }
 }
 
-/// Writes what is left, if the brokers are there to take it.
+/// Flushes pending records if the brokers are available.
 pub(crate) async fn close(producer: &Producer) {
     match tokio::time::timeout(CLOSE_TIMEOUT, producer.close()).await {
         Ok(Ok(())) => {}

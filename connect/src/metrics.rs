@@ -21,18 +21,18 @@ struct TaskLabels {
     state: &'static str,
 }
 
-/// Counts the records of the worker's own topics that it could not read and has passed over.
+/// Counts malformed internal topic records that were skipped.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Skipped(Family<TopicLabel, Counter>);
 
 impl Skipped {
-    /// The counter of one topic, which shows 0 from now on.
+    /// Returns a topic's counter, registering it at 0.
     pub(crate) fn of(&self, topic: &str) -> Counter {
         self.0.get_or_create(&TopicLabel { topic: topic.to_owned() }).clone()
     }
 }
 
-/// What a worker runs and has skipped, in the text format of OpenMetrics.
+/// Renders the worker's metrics in OpenMetrics text format.
 pub(crate) fn render(
     machine: &Machine,
     skipped: &Skipped,

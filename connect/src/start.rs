@@ -1,7 +1,7 @@
-//! Puts a herder together: its machine, what reads records into it, and its executor. Nothing here needs a group.
+//! Assembles a herder's state machine, log readers and executor, independently of any group.
 //!
-//! An [`Assembly`] gives the readers for the logs of configurations and statuses. The logs are opened inside
-//! [`Assembly::while_reading`], and [`Assembly::launch`] then starts the executor.
+//! An [`Assembly`] gives the readers for the logs of configurations and statuses. The logs are
+//! opened inside [`Assembly::while_reading`], and [`Assembly::launch`] then starts the executor.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ use crate::life::Life;
 use crate::loggers::cluster::Follower;
 use crate::metrics::Skipped;
 
-/// Where a herder keeps what it knows.
+/// A herder's backing stores.
 pub(crate) struct Stores {
     pub(crate) client: Client,
     pub(crate) producer: Producer,
@@ -49,7 +49,8 @@ pub(crate) struct Assembly {
     task_counts: TaskCounts,
 }
 
-/// A herder whose executor runs. It takes requests once the worker's phase is `Started` with `worker`.
+/// A herder whose executor runs. It takes requests once the worker's phase is `Started` with
+/// `worker`.
 pub(crate) struct Running {
     pub(crate) worker: Arc<Started>,
     executor: JoinHandle<()>,
@@ -86,14 +87,14 @@ impl Assembly {
             let (event, events) = (parse(&record), events.clone());
             Box::pin(async move {
                 if let Some(event) = event {
-                    // Nobody listens any more only when the worker is gone.
+                    // Sending fails only after the worker has shut down.
                     let _ = events.send(Message::Event(event)).await;
                 }
             })
         })
     }
 
-    /// Gives the machine what the readers get, until `opening` has ended. Nothing is run yet.
+    /// Feeds records to the state machine until `opening` completes. Starts no jobs.
     pub(crate) async fn while_reading<T>(&mut self, opening: impl Future<Output = T>) -> T {
         let mut opening = std::pin::pin!(opening);
         let opened = loop {
@@ -152,7 +153,7 @@ impl Assembly {
 impl Running {
     /// Stops all connectors and tasks, and waits until their last statuses are written.
     pub(crate) async fn close(self) {
-        // It has ended already only when it has failed.
+        // Sending fails only if the executor has already failed.
         let _ = self.worker.events.send(Message::Event(Event::Closing)).await;
         if let Err(error) = self.executor.await {
             tracing::error!(%error, "the herder failed");

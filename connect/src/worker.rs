@@ -22,32 +22,34 @@ use crate::plugins::Plugins;
 use crate::rest::{self, Ports};
 use crate::runtime::overrides::{policy, security};
 
-/// How a worker is started. `Debug` shows the keys of its properties, and not their values.
+/// Worker configuration. `Debug` shows property keys but not their values.
 #[derive(Clone)]
 pub struct WorkerConfig {
-    /// Kafka's addresses: `host:port,host:port`.
+    /// Bootstrap servers: `host:port,host:port`.
     pub bootstrap: String,
-    /// Where REST listens; port 0 is any free one.
+    /// The REST listen address. Port 0 selects a free port.
     pub rest_listen: SocketAddr,
-    /// `http://host:port` under which others reach REST; without it, the address that REST listens on, with the machine's
-    /// name for `0.0.0.0`. Its `host:port` is the worker's id. With `rest.authentication=cluster` it becomes `https://`.
+    /// The advertised REST URL, `http://host:port`. Defaults to the listen address, with the host
+    /// name in place of `0.0.0.0`. `host:port` is the worker ID. With
+    /// `rest.authentication=cluster`, the scheme becomes `https://`.
     pub advertised_url: Option<String>,
     /// The group of workers that share the topics below.
     pub group_id: String,
     pub config_topic: String,
     pub offset_topic: String,
     pub status_topic: String,
-    /// Partitions of the offset and of the status topic when they are made.
+    /// Partition counts for creating the offset and status topics.
     pub offset_partitions: i32,
     pub status_partitions: i32,
-    /// Replicas of the three topics when they are made; -1 is the broker's default.
+    /// Replication factor for creating the internal topics. -1 uses the broker default.
     pub replication_factor: i16,
-    /// Where the relative paths of file connectors lie, and all files of connectors that are made over REST, unless the
-    /// property `files.outside.allowed` is true. Connectors that [`Herder::put_config`] makes may name any file.
+    /// Base directory for file connectors' relative paths. Connectors created over REST are
+    /// confined to it unless `files.outside.allowed` is true. Those created with
+    /// [`Herder::put_config`] may use any file.
     pub files_dir: PathBuf,
     /// Kafka's worker configuration keys ([`crate::config::worker`]).
     pub properties: Config,
-    /// Everything that can be run here.
+    /// The available plugins.
     pub plugins: Plugins,
 }
 
@@ -64,7 +66,7 @@ impl fmt::Debug for WorkerConfig {
 }
 
 impl WorkerConfig {
-    /// A worker on a free local port, with Kafka's usual topic names.
+    /// Configures a worker on a free local port, with Kafka's usual topic names.
     pub fn local(bootstrap: &str, files_dir: impl Into<PathBuf>) -> WorkerConfig {
         WorkerConfig {
             bootstrap: bootstrap.to_owned(),
@@ -84,7 +86,7 @@ impl WorkerConfig {
     }
 }
 
-/// Why a worker cannot be started at all.
+/// A fatal error starting a worker.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     #[error("REST cannot listen on {address}: {source}")]
@@ -104,27 +106,27 @@ fn unprotected(error: http_login::SettingsError) -> StartError {
     StartError::Properties(vec![ConfigProblem::invalid(error.key(), error.reason())])
 }
 
-/// How long REST may take to finish its answers when the worker ends.
+/// Grace period for in-flight REST requests on shutdown.
 const REST_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Makes workers.
+/// The entry point for starting workers.
 #[derive(Debug)]
 pub struct Worker;
 
 impl Worker {
-    /// Starts a worker and returns once REST listens. It then reads its topics, and tries for as long as it takes to
-    /// reach Kafka: [`Herder::ready`] and `/health` show that.
+    /// Starts a worker and returns once REST is listening. The worker then reads its topics,
+    /// retrying until Kafka is reachable. [`Herder::ready`] and `/health` report readiness.
     ///
     /// # Errors
-    /// What waiting would not mend: an address in use, an invalid configuration.
+    /// If the failure is permanent, such as an address in use or an invalid configuration.
     pub async fn start(config: WorkerConfig) -> Result<WorkerHandle, StartError> {
         let worker = Self::start_idle(config).await?;
         worker.run_connectors();
         Ok(worker)
     }
 
-    /// As [`Worker::start`], but no connector runs before [`WorkerHandle::run_connectors`]: until then their configurations and
-    /// offsets may be changed, and what they were never comes into effect.
+    /// Like [`Worker::start`], but runs no connectors until [`WorkerHandle::run_connectors`], so
+    /// that configurations and offsets can be changed before they take effect.
     ///
     /// # Errors
     /// As [`Worker::start`].
@@ -132,7 +134,8 @@ impl Worker {
         Self::launch(config, Life::run_in_group).await
     }
 
-    /// Serves REST, and spawns `live`, which starts the herder and closes it when its token is cancelled.
+    /// Serves REST, and spawns `live`, which starts the herder and closes it when its token is
+    /// cancelled.
     pub(crate) async fn launch<F: Future<Output = ()> + Send + 'static>(
         config: WorkerConfig,
         live: impl FnOnce(Life, CancellationToken) -> F,
@@ -183,7 +186,8 @@ impl Worker {
             changes,
             may_run: may_run.clone(),
         };
-        // The port stays taken until the tasks have stopped: a worker that gets it replaces this one in the group at once.
+        // Hold the port until tasks stop, since a worker that binds it immediately replaces this
+        // one in the group.
         let ended = CancellationToken::new();
         let rest = ports.serve(listener, rest_addr, app, ended.clone());
         let (life, ends_rest) = (live(life, stop.clone()), ended.drop_guard());
@@ -197,7 +201,7 @@ impl Worker {
     }
 }
 
-/// A running worker. Dropping it lets the worker run on.
+/// A handle to a running worker. Dropping it does not stop the worker.
 #[derive(Debug)]
 pub struct WorkerHandle {
     rest_addr: SocketAddr,
@@ -209,7 +213,7 @@ pub struct WorkerHandle {
 }
 
 impl WorkerHandle {
-    /// Where REST listens.
+    /// Returns the REST listen address.
     pub fn rest_addr(&self) -> SocketAddr {
         self.rest_addr
     }
@@ -223,7 +227,7 @@ impl WorkerHandle {
         self.may_run.cancel();
     }
 
-    /// Stops tasks and connectors, which commit what they have done, and REST.
+    /// Stops tasks and connectors, committing their progress, and stops the REST API.
     pub async fn shutdown(self) {
         self.stop.cancel();
         if let Err(error) = self.worker.await {

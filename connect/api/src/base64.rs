@@ -20,7 +20,7 @@ pub fn encode(bytes: &[u8]) -> String {
     text
 }
 
-/// `None` when the text is no base64 with padding.
+/// Decodes padded Base64. Returns `None` for invalid input.
 pub fn decode(text: &str) -> Option<Vec<u8>> {
     let text = text.as_bytes();
     if !text.len().is_multiple_of(4) {
@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_base64_is_refused() {
+    fn rejects_invalid_base64() {
         for bad in ["Zg", "Zg=", "Z===", "Zg==Zg==", "Zm9*", "===="] {
             assert_eq!(decode(bad), None, "{bad}");
         }

@@ -1,4 +1,4 @@
-//! What source and sink connectors have in common.
+//! The interface shared by source and sink connectors.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -6,31 +6,31 @@ use std::sync::Arc;
 use super::error::ConnectError;
 use crate::config::{Config, ConfigDef};
 
-/// One connector's plan: it checks its configuration and splits the work into tasks. It moves no records.
+/// A connector, which validates its configuration and splits work into tasks. It moves no records.
 pub trait Connector: Send + Sync {
-    /// The configuration keys of the connector, beside those that every connector has.
+    /// Returns the connector-specific configuration keys.
     fn config_def(&self) -> ConfigDef;
 
-    /// Checks what a [`ConfigDef`] cannot say: keys that depend on each other.
+    /// Validates dependencies between keys, which a [`ConfigDef`] cannot express.
     ///
-    /// Returns a key and a sentence for each problem. Must not do I/O: the answer is the same on every worker.
+    /// Returns a key and a message per problem. Must not do I/O, so that all workers agree.
     fn validate(&self, _config: &Config) -> Vec<(String, String)> {
         Vec::new()
     }
 
-    /// Checks the configuration against the system that the connector is for: whether it answers, lets this user in, and has what is
-    /// named. Called on one worker only, on a thread that may block; gives a key and a sentence for each problem.
+    /// Validates connectivity, credentials and referenced resources against the external system.
+    /// Runs on one worker, on a thread that may block. Returns a key and a message per problem.
     fn validate_live(&self, _config: &Config) -> Vec<(String, String)> {
         Vec::new()
     }
 
-    /// The topics and files that the connector uses, as far as its configuration says: who runs several connectors begins with those
-    /// that others wait for.
+    /// Returns the topics and files known from the configuration, used to order connector startup.
     fn uses(&self, _config: &Config) -> Uses {
         Uses::default()
     }
 
-    /// The keys whose values are paths of files on the worker's machine. A worker may forbid those outside its folder for files.
+    /// Returns the keys that hold local file paths. A worker may restrict them to its files
+    /// directory.
     fn file_keys(&self) -> &'static [&'static str] {
         &[]
     }
@@ -38,25 +38,25 @@ pub trait Connector: Send + Sync {
     /// Called once before [`Connector::task_configs`], on the worker that owns the connector.
     ///
     /// # Errors
-    /// The connector becomes FAILED with this error as its trace; its tasks go on with what they had. After a retriable error the
-    /// worker starts it again.
+    /// The connector becomes FAILED with this error as its trace, while its tasks keep their
+    /// current configs. The worker restarts it after a retriable error.
     fn start(&mut self, _context: ConnectorContext, _config: &Config) -> Result<(), ConnectError> {
         Ok(())
     }
 
-    /// The configuration of each task, at most `max_tasks` of them.
+    /// Returns at most `max_tasks` task configurations.
     ///
     /// # Errors
     /// As for [`Connector::start`].
     fn task_configs(&self, config: &Config, max_tasks: u32) -> Result<Vec<Config>, ConnectError>;
 
-    /// The name of the task's class, which Kafka keeps in each task's configuration as `task.class`.
+    /// Returns the task class name, stored as `task.class` in each task's configuration.
     fn task_class(&self) -> &'static str;
 
     fn stop(&mut self) {}
 }
 
-/// What a connector reads and writes.
+/// Resources that a connector reads and writes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Uses {
     /// Topics that it writes.
@@ -67,12 +67,12 @@ pub struct Uses {
     pub files_written: Vec<String>,
 }
 
-/// Has the worker call [`Connector::task_configs`] again.
+/// Asks the worker to call [`Connector::task_configs`] again.
 pub trait TaskRequest: Send + Sync + std::fmt::Debug {
     fn request(&self);
 }
 
-/// What a connector and its tasks know of the worker that runs them.
+/// Worker context available to a connector and its tasks.
 #[derive(Clone, Debug)]
 pub struct ConnectorContext {
     pub name: Arc<str>,
@@ -85,21 +85,21 @@ impl ConnectorContext {
         ConnectorContext { name: name.into(), files_dir: files_dir.into(), tasks: None }
     }
 
-    /// The same for a connector that may ask for other tasks.
+    /// Enables task reconfiguration requests.
     #[must_use]
     pub fn with_task_request(mut self, tasks: Arc<dyn TaskRequest>) -> ConnectorContext {
         self.tasks = Some(tasks);
         self
     }
 
-    /// Asks the worker to split the work anew: there is more of it, such as another table, or less.
+    /// Requests task reconfiguration, for example after a table is added or removed.
     pub fn request_tasks(&self) {
         if let Some(tasks) = &self.tasks {
             tasks.request();
         }
     }
 
-    /// Where a file named in a configuration lies: relative paths are below the worker's folder for files.
+    /// Resolves a configured path against the worker's files directory.
     pub fn file(&self, path: &str) -> PathBuf {
         self.files_dir.join(path)
     }

@@ -1,4 +1,4 @@
-//! The interface of converters: between the bytes in Kafka and Connect's data model.
+//! Converters between Kafka's bytes and Connect's data model.
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -8,23 +8,25 @@ use super::error::DataError;
 use super::value::SchemaAndValue;
 use crate::config::{Config, ConfigDef};
 
-/// Translates keys or values. The methods' names are Kafka's (`fromConnectData`, `toConnectData`). `topic` is there for converters that keep a schema a topic.
+/// Converts keys or values, like Kafka's `fromConnectData` and `toConnectData`. `topic` supports
+/// per-topic schemas.
 #[allow(clippy::wrong_self_convention)]
 pub trait Converter: Send + Sync + std::fmt::Debug {
-    /// To the bytes of a record's key or value; none for null.
+    /// Serializes a key or value. Returns `None` for null.
     ///
     /// # Errors
-    /// When the value is of a type that this converter does not write.
+    /// If the converter does not support the value's type.
     fn from_connect(&self, topic: &str, value: &SchemaAndValue)
     -> Result<Option<Bytes>, DataError>;
 
-    /// From the bytes of a record's key or value.
+    /// Deserializes a key or value.
     ///
     /// # Errors
-    /// When the bytes are not what this converter writes.
+    /// If the bytes are not in this converter's format.
     fn to_connect(&self, topic: &str, bytes: Option<&Bytes>) -> Result<SchemaAndValue, DataError>;
 
-    /// As [`Converter::from_connect`], for converters that write headers as well, such as the id of a schema. The worker calls this one.
+    /// As [`Converter::from_connect`], for converters that write headers as well, such as the id of
+    /// a schema. The worker calls this one.
     ///
     /// # Errors
     /// As [`Converter::from_connect`]; also [`DataError::lacking`].
@@ -37,7 +39,8 @@ pub trait Converter: Send + Sync + std::fmt::Debug {
         self.from_connect(topic, value)
     }
 
-    /// As [`Converter::to_connect`], for converters that read headers as well. The worker calls this one.
+    /// As [`Converter::to_connect`], for converters that read headers as well. The worker calls
+    /// this one.
     ///
     /// # Errors
     /// As [`Converter::to_connect`]; also [`DataError::lacking`].
@@ -50,27 +53,27 @@ pub trait Converter: Send + Sync + std::fmt::Debug {
         self.to_connect(topic, bytes)
     }
 
-    /// Fetches what a conversion lacked ([`DataError::lacks`]), so that the same conversion goes on.
+    /// Fetches a missing dependency ([`DataError::lacks`]) so that the conversion can be retried.
     ///
     /// # Errors
-    /// When there is no such thing; retriable when whoever has it does not answer.
+    /// If it does not exist. The error is retriable if its source is unavailable.
     fn fetch<'a>(&'a self, _what: &'a str) -> BoxFuture<'a, Result<(), DataError>> {
         Box::pin(std::future::ready(Ok(())))
     }
 }
 
-/// A header as it is in Kafka.
+/// A serialized record header.
 pub type RawHeader = (Str, Option<Bytes>);
 
-/// Translates header values.
+/// Converts header values.
 #[allow(clippy::wrong_self_convention)]
 pub trait HeaderConverter: Send + Sync + std::fmt::Debug {
     /// # Errors
-    /// When the value is of a type that this converter does not write.
+    /// If the converter does not support the value's type.
     fn from_connect(&self, value: &SchemaAndValue) -> Result<Option<Bytes>, DataError>;
 
     /// # Errors
-    /// When the bytes are not what this converter writes.
+    /// If the bytes are not in this converter's format.
     fn to_connect(&self, bytes: Option<&Bytes>) -> Result<SchemaAndValue, DataError>;
 }
 
@@ -81,13 +84,13 @@ pub enum Role {
     Value,
 }
 
-/// A converter as a plugin: its configuration keys and how to make one.
+/// Configuration keys and factory of a converter.
 pub trait ConverterPlugin: Send + Sync {
     fn config_def(&self) -> ConfigDef;
 
-    /// `config` has the prefix (`key.converter.`) taken off.
+    /// Creates a converter. `config` has its prefix (`key.converter.`) stripped.
     ///
     /// # Errors
-    /// When a value of the configuration does not work.
+    /// If the configuration is invalid.
     fn make(&self, role: Role, config: &Config) -> Result<Box<dyn Converter>, DataError>;
 }

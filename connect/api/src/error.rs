@@ -1,6 +1,6 @@
-//! What can go wrong inside a plugin.
+//! Plugin errors.
 
-/// A value or record that does not fit: it concerns this record alone and goes to the error handler.
+/// An error specific to one record, passed to the error handler.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct DataError {
@@ -14,40 +14,40 @@ impl DataError {
         DataError { message: message.into(), retriable: false, lacks: None }
     }
 
-    /// An error that may pass, as of a converter whose schema registry does not answer: `errors.retry.timeout` says for
-    /// how long it is tried again.
+    /// Creates a transient error, such as an unavailable registry. It is retried for
+    /// `errors.retry.timeout`.
     pub fn retriable(message: impl Into<String>) -> DataError {
         DataError { message: message.into(), retriable: true, lacks: None }
     }
 
-    /// An error of a converter that needs something first, such as a schema that it does not have. The worker has the converter fetch
-    /// it by this name ([`super::Converter::fetch`]) and converts the record again.
+    /// Creates an error for a missing dependency, such as a schema. The worker passes `what` to
+    /// [`super::Converter::fetch`] and retries the conversion.
     pub fn lacking(message: impl Into<String>, what: impl Into<String>) -> DataError {
         DataError { message: message.into(), retriable: false, lacks: Some(what.into()) }
     }
 
-    /// The same kind of error in other words.
+    /// Replaces the message and keeps the error kind.
     #[must_use]
     pub fn reworded(self, message: impl Into<String>) -> DataError {
         DataError { message: message.into(), ..self }
     }
 
-    /// What has to be fetched first.
+    /// Returns the dependency to fetch, if any.
     pub fn lacks(&self) -> Option<&str> {
         self.lacks.as_deref()
     }
 }
 
-/// What a task or connector reports.
+/// Error returned by a task or connector.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
-    /// It may go well the next time: the framework waits and calls again (Kafka's `RetriableException`).
+    /// A transient error. The worker backs off and retries (Kafka's `RetriableException`).
     #[error("{0}")]
     Retriable(String),
-    /// This record cannot be handled; the next one may well be (Kafka's `DataException`).
+    /// An error specific to one record (Kafka's `DataException`).
     #[error(transparent)]
     Data(#[from] DataError),
-    /// The task cannot go on: it becomes FAILED with this text as its trace (Kafka's `ConnectException`).
+    /// A fatal error. The task becomes FAILED with this trace (Kafka's `ConnectException`).
     #[error("{0}")]
     Fatal(String),
 }
@@ -69,7 +69,7 @@ impl ConnectError {
         }
     }
 
-    /// The name of the matching Java exception, which is what the dead-letter headers carry.
+    /// Returns the equivalent Java exception name, used in dead letter headers.
     pub fn java_class(&self) -> &'static str {
         match self {
             ConnectError::Retriable(_) => "org.apache.kafka.connect.errors.RetriableException",

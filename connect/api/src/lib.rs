@@ -1,18 +1,18 @@
-//! The interfaces of Connect's plugins, and the data they exchange.
+//! Connect plugin interfaces and their data model.
 //!
-//! A plugin knows nothing of Kafka's protocol, of the worker, or of REST: it sees [`ConnectRecord`]s, its configuration
-//! and a context.
+//! Plugins see only [`ConnectRecord`]s, their configuration and a context, not Kafka's protocol,
+//! the worker or REST.
 //!
 //! * [`connector`], [`source`], [`sink`]: connectors and their tasks.
 //! * [`transaction`]: exactly-once delivery by sources.
-//! * [`converter`]: between the bytes in Kafka and Connect's data model.
-//! * [`transformation`]: changes of records on their way, and the predicates that choose them.
-//! * [`provider`]: values from outside a configuration.
+//! * [`converter`]: serialization of Connect's data model.
+//! * [`transformation`]: single message transforms and predicates.
+//! * [`provider`]: externalized configuration values.
 //! * [`config`]: definitions of configuration keys, and their validation.
 //! * [`schema`], [`value`], [`logical`], [`record`]: Connect's data model.
 //! * [`number_text`], [`base64`]: numbers and bytes as text, as Java writes them.
 //! * [`json`]: values as JSON.
-//! * [`Plugin`]: how a crate offers what it has.
+//! * [`Plugin`]: plugin registration.
 
 pub mod base64;
 pub mod config;

@@ -17,18 +17,18 @@ pub const TIMESTAMP: &str = "org.apache.kafka.connect.data.Timestamp";
 /// The parameter of a [`DECIMAL`] schema that holds its scale.
 pub const SCALE: &str = "scale";
 
-/// Longest unscaled value, in bytes, that is turned into digits: the cost grows with its square.
+/// Maximum unscaled size in bytes for formatting, whose cost is quadratic.
 pub const MAX_DECIMAL_BYTES: usize = 1024;
 
-/// Largest magnitude of a scale: what a 1024-byte value can hold is about 2466 digits.
+/// Maximum absolute scale. A 1024-byte value has about 2466 digits.
 pub const MAX_SCALE: i32 = 4096;
 
-/// The schema of a decimal with `scale` digits after the point.
+/// Returns a builder for a decimal schema with `scale` fractional digits.
 pub fn decimal(scale: i32) -> SchemaBuilder {
     SchemaBuilder::new(Type::Bytes).name(DECIMAL).version(1).parameter(SCALE, scale.to_string())
 }
 
-/// The scale of a decimal schema, when it is one and says a scale within [`MAX_SCALE`].
+/// Returns the scale of a decimal schema, if it is within [`MAX_SCALE`].
 pub fn decimal_scale(schema: &Schema) -> Option<i32> {
     if schema.name() != Some(DECIMAL) || schema.type_() != Type::Bytes {
         return None;
@@ -37,7 +37,7 @@ pub fn decimal_scale(schema: &Schema) -> Option<i32> {
     (-MAX_SCALE..=MAX_SCALE).contains(&scale).then_some(scale)
 }
 
-/// Writes an unscaled value as a plain decimal number (`-12.340`), the way of `BigDecimal.toPlainString`.
+/// Formats an unscaled value (`-12.340`) like `BigDecimal.toPlainString`.
 ///
 /// `None` when the value is empty or longer than [`MAX_DECIMAL_BYTES`].
 pub fn decimal_to_string(unscaled: &[u8], scale: i32) -> Option<String> {
@@ -79,9 +79,10 @@ pub fn decimal_to_string(unscaled: &[u8], scale: i32) -> Option<String> {
     Some(text)
 }
 
-/// The unscaled value of a decimal number with exactly `scale` digits after the point.
+/// Parses a decimal number into its unscaled value at `scale`.
 ///
-/// `None` when the text is no plain or exponential decimal number, or has more digits after the point than `scale`.
+/// Returns `None` if the text is not a plain or exponential decimal, or has more than `scale`
+/// fractional digits.
 pub fn decimal_from_str(text: &str, scale: i32) -> Option<Vec<u8>> {
     let (mantissa, exponent) = match text.find(['e', 'E']) {
         Some(at) => (&text[..at], text[at + 1..].parse::<i32>().ok()?),
@@ -117,7 +118,7 @@ pub fn decimal_from_str(text: &str, scale: i32) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-/// The shortest non-negative two's complement number that these ASCII digits write.
+/// Converts ASCII digits to minimal non-negative two's complement bytes.
 fn to_big_endian(digits: &[u8]) -> Vec<u8> {
     let mut little: Vec<u8> = Vec::new();
     for digit in digits {

@@ -12,8 +12,8 @@ pub fn float64(number: f64) -> String {
     float(number, (number.to_string(), format!("{number:E}")))
 }
 
-/// Plain from 0.001 up to 10 million, else with an exponent; always with a fraction.
-/// `plain` and `scientific` are the shortest texts that read back as the same number of its width.
+/// Uses plain notation from 0.001 up to 10 million, else scientific, always with a fraction.
+/// `plain` and `scientific` are the shortest round-trip forms.
 fn float(number: f64, (plain, scientific): (String, String)) -> String {
     let magnitude = number.abs();
     if number.is_nan() {
@@ -31,7 +31,8 @@ fn float(number: f64, (plain, scientific): (String, String)) -> String {
     }
 }
 
-/// `BigDecimal.toString`: with an exponent where there would be many zeros. `None` as for [`decimal_to_string`].
+/// `BigDecimal.toString`: with an exponent where there would be many zeros. `None` as for
+/// [`decimal_to_string`].
 pub fn decimal(unscaled: &[u8], scale: i32) -> Option<String> {
     let digits = decimal_to_string(unscaled, 0)?;
     let (sign, digits) = match digits.strip_prefix('-') {

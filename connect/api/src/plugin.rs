@@ -1,4 +1,4 @@
-//! How a crate of plugins offers what it has.
+//! Plugin registration.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use super::sink::SinkConnector;
 use super::source::SourceConnector;
 use super::transformation::{PredicatePlugin, TransformationPlugin};
 
-/// A plugin with its class name. People may give the last part of the name alone, as in Kafka.
+/// A plugin and its class name. As in Kafka, users may give just the simple name.
 #[derive(Clone)]
 #[non_exhaustive]
 pub enum Plugin {

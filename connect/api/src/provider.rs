@@ -1,27 +1,27 @@
-//! The interface of config providers: a configuration names a value as `${provider:path:key}` and does not hold it.
+//! Config providers, which resolve `${provider:path:key}` references.
 
 use std::sync::Arc;
 
 use super::error::DataError;
 use crate::config::{Config, ConfigDef};
 
-/// Gives values from outside a configuration. Its methods may block.
+/// Resolves externalized configuration values. Methods may block.
 pub trait ConfigProvider: Send + Sync + std::fmt::Debug {
-    /// The value of `key` at `path`; the path is empty where a provider has none. `None` when there is no such value: the worker then
-    /// refuses the configuration.
+    /// Returns the value of `key` at `path`, which may be empty. On `None`, the worker rejects the
+    /// configuration.
     ///
     /// # Errors
-    /// When the path cannot be read, or may not be. The message must not show a value.
+    /// If the path is unreadable or forbidden. The message must not contain a value.
     fn get(&self, path: &str, key: &str) -> Result<Option<String>, DataError>;
 }
 
-/// A config provider as a plugin: its configuration keys and how to make one.
+/// Configuration keys and factory of a config provider.
 pub trait ConfigProviderPlugin: Send + Sync {
     fn config_def(&self) -> ConfigDef;
 
-    /// `config` has the prefix (`config.providers.file.param.`) taken off.
+    /// Creates a provider. `config` has its prefix (`config.providers.file.param.`) stripped.
     ///
     /// # Errors
-    /// When a value of the configuration does not work.
+    /// If the configuration is invalid.
     fn make(&self, config: &Config) -> Result<Arc<dyn ConfigProvider>, DataError>;
 }

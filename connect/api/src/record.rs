@@ -1,4 +1,4 @@
-//! Records on their way between a connector and Kafka.
+//! Records exchanged between connectors and Kafka.
 
 use bytes::Bytes;
 use protocol::Str;
@@ -34,10 +34,12 @@ impl Header {
     }
 }
 
-/// A source partition (`{"filename":"a.txt"}`) or a source offset (`{"position":30}`): a flat JSON object.
+/// A source partition (`{"filename":"a.txt"}`) or a source offset (`{"position":30}`): a flat JSON
+/// object.
 pub type OffsetMap = Map<String, Json>;
 
-/// A record that a source task read, with the place to go on from after it. If `record` is the default, only the place is stored.
+/// A source record and the offset from which to resume. If `record` is the default, only the offset
+/// is stored.
 #[derive(Clone, Debug)]
 pub struct SourceRecord {
     pub record: ConnectRecord,
@@ -50,10 +52,10 @@ pub struct SourceRecord {
 #[derive(Clone, Debug)]
 pub struct SinkRecord {
     pub record: ConnectRecord,
-    /// The partition and offset it has in Kafka, whatever a transformation made of its topic.
+    /// The original topic and partition, before transformations.
     pub original: TopicPartition,
     pub offset: i64,
-    /// The record as it is in Kafka: what a dead-letter topic gets.
+    /// The original bytes, as written to the dead letter topic.
     pub raw: RawRecord,
 }
 
@@ -65,7 +67,7 @@ pub struct RawRecord {
     pub headers: Vec<(Str, Option<Bytes>)>,
 }
 
-/// The form of an offset map by which two equal ones are the same string: its keys sorted, as JSON.
+/// Serializes an offset map as JSON with sorted keys, so that equal maps give equal strings.
 pub fn canonical(map: &OffsetMap) -> String {
     let mut entries: Vec<(&String, &Json)> = map.iter().collect();
     entries.sort_by_key(|(key, _)| *key);

@@ -1,4 +1,4 @@
-//! Connect's schemas: what type a value has, and what it means.
+//! Connect's schemas.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -23,7 +23,7 @@ pub enum Type {
 }
 
 impl Type {
-    /// The name used in messages and by `SchemaAndValue` tools: `int8` … `float32`, `float64` … `struct`.
+    /// Returns the name used in messages and by `SchemaAndValue` tools, such as `int8` or `struct`.
     pub fn name(self) -> &'static str {
         match self {
             Type::Int8 => "int8",
@@ -41,7 +41,7 @@ impl Type {
         }
     }
 
-    /// Array, map and struct hold further schemas; all others are primitive.
+    /// Returns `true` for all types except array, map and struct.
     pub fn is_primitive(self) -> bool {
         !matches!(self, Type::Array | Type::Map | Type::Struct)
     }
@@ -116,12 +116,12 @@ impl Schema {
         self.0.type_
     }
 
-    /// Whether null is a legal value.
+    /// Returns whether null is a valid value.
     pub fn is_optional(&self) -> bool {
         self.0.optional
     }
 
-    /// The logical name, for example `org.apache.kafka.connect.data.Timestamp`.
+    /// Returns the logical name, such as `org.apache.kafka.connect.data.Timestamp`.
     pub fn name(&self) -> Option<&str> {
         self.0.name.as_deref()
     }
@@ -142,34 +142,34 @@ impl Schema {
         self.0.default.as_ref()
     }
 
-    /// The fields of a struct in order; empty for every other type.
+    /// Returns a struct's fields in order. Empty for other types.
     pub fn fields(&self) -> &[Field] {
         &self.0.fields
     }
 
-    /// The index and schema of a struct's field.
+    /// Returns the index and schema of a struct's field.
     pub fn field(&self, name: &str) -> Option<(usize, &Schema)> {
         let index = self.0.fields.iter().position(|field| field.name == name)?;
         Some((index, &self.0.fields[index].schema))
     }
 
-    /// The key schema of a map.
+    /// Returns the key schema of a map.
     pub fn key_schema(&self) -> Option<&Schema> {
         self.0.key.as_ref()
     }
 
-    /// The item schema of an array or the value schema of a map.
+    /// Returns the item schema of an array or the value schema of a map.
     pub fn value_schema(&self) -> Option<&Schema> {
         self.0.item.as_ref()
     }
 }
 
-/// Builds a [`Schema`]. Arrays, maps and structs have constructors that take what they are made of.
+/// Builder of a [`Schema`]. Arrays, maps and structs have dedicated constructors.
 #[derive(Clone, Debug)]
 pub struct SchemaBuilder(Definition);
 
 impl SchemaBuilder {
-    /// A primitive type, or a struct without fields yet.
+    /// Starts a primitive schema or an empty struct.
     pub fn new(type_: Type) -> SchemaBuilder {
         SchemaBuilder(Definition {
             type_,
@@ -248,7 +248,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn two_equal_schemas_are_equal_without_being_the_same() {
+    fn schemas_compare_structurally() {
         let make = || {
             SchemaBuilder::structure()
                 .name("user")

@@ -11,15 +11,15 @@ use super::error::ConnectError;
 use super::record::{SinkRecord, TopicPartition};
 use crate::config::Config;
 
-/// Writes records to something outside Kafka.
+/// A connector that writes records to an external system.
 pub trait SinkConnector: Connector {
-    /// A task of this connector, not started yet.
+    /// Creates an unstarted task.
     fn task(&self) -> Box<dyn SinkTask>;
 
-    /// Called when a person sets or (`None`) resets the connector's consumer offsets; the connector is stopped.
+    /// Called while the connector is stopped, when a user alters or resets (`None`) its offsets.
     ///
     /// # Errors
-    /// A message for that person, when this connector cannot follow.
+    /// Returns a message for the user if the connector cannot apply the change.
     fn alter_offsets(
         &self,
         _config: &Config,
@@ -32,7 +32,7 @@ pub trait SinkConnector: Connector {
 /// The next offset to be consumed of each partition.
 pub type SinkOffsets = BTreeMap<TopicPartition, i64>;
 
-/// Where a sink task reports a record that it cannot write (KIP-610).
+/// Reporter of records that a sink task cannot write (KIP-610).
 pub trait ErrantRecordReporter: Send + Sync + std::fmt::Debug {
     /// Hands the record to the error handler: log and dead-letter topic.
     ///
@@ -44,8 +44,8 @@ pub trait ErrantRecordReporter: Send + Sync + std::fmt::Debug {
         error: ConnectError,
     ) -> BoxFuture<'a, Result<(), ConnectError>>;
 
-    /// Waits until all dead letters so far are written, also those of converters and transformations. For a task that stores in `put`
-    /// where the next task begins: that one does not read those records again.
+    /// Waits for all pending dead letters, including those of converters and transformations.
+    /// Needed by tasks that store offsets in `put`, whose successors do not reread those records.
     ///
     /// # Errors
     /// When one of them cannot be written: the task must return this error.
@@ -54,7 +54,7 @@ pub trait ErrantRecordReporter: Send + Sync + std::fmt::Debug {
     }
 }
 
-/// What a sink task is given when it starts.
+/// Context passed to a sink task on start.
 #[derive(Clone, Debug)]
 pub struct SinkTaskContext {
     pub connector: ConnectorContext,
@@ -62,14 +62,14 @@ pub struct SinkTaskContext {
     pub errant: Arc<dyn ErrantRecordReporter>,
 }
 
-/// A partition that a sink task is given, with the offset that its group has committed.
+/// A partition assigned to a sink task, with its committed offset.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpenedPartition {
     pub partition: TopicPartition,
     pub committed: Option<i64>,
 }
 
-/// Writes records. All calls come from one place, one after the other.
+/// A task that writes records. Its methods are called sequentially.
 pub trait SinkTask: Send {
     /// Called once, before anything else.
     fn start<'a>(
@@ -78,11 +78,11 @@ pub trait SinkTask: Send {
         config: &'a Config,
     ) -> BoxFuture<'a, Result<(), ConnectError>>;
 
-    /// Called before a partition is opened, unless the brokers are too old to give topics an id. A topic that is deleted and created again
-    /// has another id, and its partitions are closed and opened anew.
+    /// Called before a partition is opened, if the brokers support topic ids. A recreated topic has
+    /// a new id, and its partitions are reopened.
     fn set_topic_id(&mut self, _partition: &TopicPartition, _id: &str) {}
 
-    /// Partitions were assigned. Returns where to begin in those that shall not begin at the committed offset.
+    /// Called when partitions are assigned. Returns start offsets that override the committed ones.
     fn open<'a>(
         &'a mut self,
         _partitions: &'a [OpenedPartition],
@@ -90,39 +90,39 @@ pub trait SinkTask: Send {
         Box::pin(std::future::ready(Ok(SinkOffsets::new())))
     }
 
-    /// Records in offset order within each partition. A retriable error brings the same records again.
+    /// Writes records, ordered by offset per partition. A retriable error redelivers them.
     fn put<'a>(&'a mut self, records: &'a [SinkRecord]) -> BoxFuture<'a, Result<(), ConnectError>>;
 
-    /// When the task has work even if no record comes, such as a file to close. `put` is then called without records. The worker asks
-    /// after each call.
+    /// Returns when to call `put` even without records, for example to close a file. Checked after
+    /// each call.
     fn wakes_at(&self) -> Option<Instant> {
         None
     }
 
-    /// Whether offsets are to be committed now, before the interval is over. The worker asks after each `put`.
+    /// Returns whether to commit offsets before the interval elapses. Checked after each `put`.
     fn wants_commit(&self) -> bool {
         false
     }
 
-    /// Partitions whose end offsets the task wants to know. The worker asks before each `pre_commit`.
+    /// Returns the partitions whose end offsets the task needs. Checked before each `pre_commit`.
     fn wants_end_offsets(&self) -> Vec<TopicPartition> {
         Vec::new()
     }
 
-    /// What the brokers have answered since that call. A partition is missing if they have not.
+    /// Delivers the requested end offsets. Partitions without a response are omitted.
     fn end_offsets(&mut self, _ends: &SinkOffsets) {}
 
-    /// Makes everything put so far durable and returns the offsets that may be committed (`offsets`: what was put).
+    /// Makes all records up to `offsets` durable and returns the offsets that are safe to commit.
     fn pre_commit<'a>(
         &'a mut self,
         offsets: &'a SinkOffsets,
     ) -> BoxFuture<'a, Result<SinkOffsets, ConnectError>>;
 
-    /// These offsets, which a `pre_commit` returned, are committed.
+    /// Called after offsets returned by `pre_commit` are committed.
     fn committed(&mut self, _offsets: &SinkOffsets) {}
 
-    /// Partitions are given up: after a commit, or without one when they were lost. What is held for them is to be
-    /// dropped.
+    /// Called when partitions are revoked (after a commit) or lost (without one). Must drop their
+    /// state.
     fn close<'a>(
         &'a mut self,
         _partitions: &'a [TopicPartition],

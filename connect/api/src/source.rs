@@ -10,25 +10,28 @@ use super::record::{OffsetMap, SourceRecord};
 use super::transaction::{ExactlyOnceSupport, TransactionContext};
 use crate::config::Config;
 
-/// Reads something outside Kafka: splits the work into task configurations and makes the tasks.
+/// A connector that reads from an external system.
 pub trait SourceConnector: Connector {
-    /// A task of this connector, not started yet.
+    /// Creates an unstarted task.
     fn task(&self) -> Box<dyn SourceTask>;
 
-    /// Whether the connector can deliver exactly once with this configuration. `exactly.once.support=required` asks for that.
+    /// Returns the exactly-once support for this config, as needed by
+    /// `exactly.once.support=required`.
     fn exactly_once_support(&self, _config: &Config) -> ExactlyOnceSupport {
         ExactlyOnceSupport::Unknown
     }
 
-    /// Whether its tasks use a [`TransactionContext`] with this configuration. `transaction.boundary=connector` asks for that.
+    /// Returns whether tasks use a [`TransactionContext`], as needed by
+    /// `transaction.boundary=connector`.
     fn can_define_transactions(&self, _config: &Config) -> bool {
         false
     }
 
-    /// Checks offsets that a person is about to set or (`None`) to reset; the connector is stopped.
+    /// Validates offsets that a user is about to alter or reset (`None`) while the connector is
+    /// stopped.
     ///
     /// # Errors
-    /// A message for that person, when a partition or an offset is none of this connector's.
+    /// Returns a message for the user if a partition or offset is invalid for this connector.
     fn alter_offsets(
         &self,
         _config: &Config,
@@ -38,13 +41,13 @@ pub trait SourceConnector: Connector {
     }
 }
 
-/// Where a source task left off.
+/// Reader of a source task's committed offsets.
 pub trait OffsetReader: Send + Sync + std::fmt::Debug {
-    /// The last committed offset of a source partition.
+    /// Returns the last committed offset of a source partition.
     fn offset(&self, partition: &OffsetMap) -> Option<OffsetMap>;
 }
 
-/// What a source task is given when it starts.
+/// Context passed to a source task on start.
 #[derive(Clone, Debug)]
 pub struct SourceTaskContext {
     pub connector: ConnectorContext,
@@ -52,7 +55,7 @@ pub struct SourceTaskContext {
     pub offsets: Arc<dyn OffsetReader>,
 }
 
-/// A figure of a task. The worker exports it as `vltava_connect_<name>`, and adds the labels `connector` and `task`.
+/// A task metric, exported as `vltava_connect_<name>` with `connector` and `task` labels.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Gauge {
     pub name: &'static str,
@@ -61,10 +64,10 @@ pub struct Gauge {
     pub value: f64,
 }
 
-/// Reads records. All calls come from one place, one after the other; a poll may be dropped when the task stops, so
-/// what it has taken must not depend on the end of the future.
+/// A task that reads records. Its methods are called sequentially. A poll may be dropped when the
+/// task stops, so it must be cancel safe.
 pub trait SourceTask: Send {
-    /// Called before [`SourceTask::start`] if the task is to end its transactions itself.
+    /// Called before [`SourceTask::start`] if the task defines its transaction boundaries.
     fn set_transaction_context(&mut self, _context: TransactionContext) {}
 
     /// Called once, before the first poll.
@@ -74,42 +77,44 @@ pub trait SourceTask: Send {
         config: &'a Config,
     ) -> BoxFuture<'a, Result<(), ConnectError>>;
 
-    /// The next records in order; empty when there is nothing now. Waits a little (about 100 ms), never long.
+    /// Returns the next records in order, or none. Should wait only briefly (about 100 ms).
     fn poll(&mut self) -> BoxFuture<'_, Result<Vec<SourceRecord>, ConnectError>>;
 
-    /// Everything delivered up to some earlier poll is acknowledged by Kafka and its offsets are committed.
+    /// Called after the records up to some earlier poll are acknowledged and their offsets
+    /// committed.
     fn committed(&mut self) -> BoxFuture<'_, Result<(), ConnectError>> {
         Box::pin(std::future::ready(Ok(())))
     }
 
-    /// Whether [`SourceTask::acknowledged`] is to be called. The worker asks once, after `start`.
+    /// Returns whether to call [`SourceTask::acknowledged`]. Checked once, after `start`.
     fn wants_acknowledgements(&self) -> bool {
         false
     }
 
-    /// Kafka has the oldest records that polls have returned and that no call has covered yet: one element for each, in the order of the
-    /// polls. An element is the record's offset in Kafka, or none if a transformation has dropped the record or it was skipped after an
-    /// error, or the task has aborted its transaction. It is -1 if Kafka has the record at a place that is not known. Records in a
-    /// transaction count when it is committed. Called between polls, and once more before `stop`.
+    /// Acknowledges the oldest unacknowledged records, one element each, in poll order. An element
+    /// is the Kafka offset (-1 if unknown), or `None` if the record was filtered, skipped after an
+    /// error or aborted by the task. Transactional records are acknowledged on commit. Called
+    /// between polls and once more before `stop`.
     fn acknowledged(&mut self, _offsets: &[Option<i64>]) {}
 
-    /// Gauges for the worker's metrics. The worker asks about once a second.
+    /// Returns the task's gauges. Called about once per second.
     fn gauges(&self) -> Vec<Gauge> {
         Vec::new()
     }
 
-    /// Whether the last poll saw the end of what the source holds at present. A source without an end says false.
+    /// Returns whether the last poll reached the source's current end. Unbounded sources return
+    /// `false`.
     fn at_end(&self) -> bool {
         false
     }
 
-    /// Whether the last poll was empty because the source fails or has not answered yet, and not because it has nothing new. A task
-    /// that returns true for long is shown as stalled.
+    /// Returns whether the last poll was empty because the source is failing or slow, rather than
+    /// idle. If this persists, the task is shown as stalled.
     fn is_waiting_for_source(&self) -> bool {
         false
     }
 
-    /// What the task waits for, when a person should know (`waits for file a.txt, which does not exist`).
+    /// Returns a status note for users, such as `waits for file a.txt, which does not exist`.
     fn note(&self) -> Option<String> {
         None
     }

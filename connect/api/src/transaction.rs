@@ -1,4 +1,4 @@
-//! What a source declares about exactly-once delivery, and how its tasks end transactions (KIP-618).
+//! Exactly-once support and transaction boundaries for sources (KIP-618).
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -8,13 +8,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 #[non_exhaustive]
 pub enum ExactlyOnceSupport {
     Supported,
-    /// With the reason, for the person who has asked for it.
+    /// Not supported, with a reason for the user.
     Unsupported(String),
     /// The connector does not declare it.
     Unknown,
 }
 
-/// How a transaction ends. Where both are requested, it is aborted.
+/// Outcome of a transaction. If both are requested, abort wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TransactionEnd {
     Commit,
@@ -22,7 +22,7 @@ pub enum TransactionEnd {
     Abort,
 }
 
-/// What a task has requested about the records of one poll.
+/// Transaction boundaries requested for one poll.
 #[derive(Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct TransactionRequests {
@@ -31,8 +31,8 @@ pub struct TransactionRequests {
     pub after_poll: Option<TransactionEnd>,
 }
 
-/// Lets a task end its transactions, under `transaction.boundary=connector`. A request is about the poll that is running, or
-/// else about the next one.
+/// Lets a task end transactions under `transaction.boundary=connector`. Requests apply to the
+/// current poll, or else the next.
 #[derive(Clone, Debug, Default)]
 pub struct TransactionContext(Arc<Mutex<TransactionRequests>>);
 
@@ -43,14 +43,14 @@ impl TransactionContext {
         requests.after_poll = requests.after_poll.max(Some(end));
     }
 
-    /// Ends the transaction after the record that has this index among those that the poll returns.
+    /// Ends the transaction after the record at `index` in the poll's result.
     pub fn end_after_record(&self, index: usize, end: TransactionEnd) {
         let mut requests = self.requests();
         let requested = requests.after_record.entry(index).or_insert(end);
         *requested = end.max(*requested);
     }
 
-    /// For the worker, after each poll: what was requested since the last call.
+    /// Takes the pending requests. Called by the worker after each poll.
     pub fn take_requests(&self) -> TransactionRequests {
         std::mem::take(&mut self.requests())
     }
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_abort_wins_and_requests_count_for_one_poll() {
+    fn abort_wins_and_requests_apply_to_one_poll() {
         let context = TransactionContext::default();
         for end in [Commit, Abort, Commit] {
             context.end_after_poll(end);

@@ -6,53 +6,53 @@ use crate::config::{Config, ConfigDef};
 
 /// Changes records, one at a time, between a connector and the converters.
 pub trait Transformation: Send + Sync + std::fmt::Debug {
-    /// The record as it goes on; `None` drops it. `offset` is where a record that a sink reads is in Kafka.
+    /// Transforms a record, or returns `None` to drop it. `offset` is a sink record's Kafka offset.
     ///
     /// # Errors
-    /// When the record cannot be changed so. It goes to the error handler.
+    /// If the record cannot be transformed. It is passed to the error handler.
     fn apply(
         &self,
         record: ConnectRecord,
         offset: Option<i64>,
     ) -> Result<Option<ConnectRecord>, DataError>;
 
-    /// The topic that the records of `topic` have afterwards; `None` when that depends on each record.
+    /// Returns the output topic for `topic`, or `None` if it depends on the record.
     fn route(&self, topic: &str) -> Option<String> {
         Some(topic.to_owned())
     }
 }
 
-/// A transformation as a plugin: its configuration keys and how to make one.
+/// Configuration keys and factory of a transformation.
 pub trait TransformationPlugin: Send + Sync {
     fn config_def(&self) -> ConfigDef;
 
-    /// `config` has the prefix (`transforms.alias.`) taken off.
+    /// Creates a transformation. `config` has its prefix (`transforms.alias.`) stripped.
     ///
     /// # Errors
-    /// When a value of the configuration does not work.
+    /// If the configuration is invalid.
     fn make(&self, config: &Config) -> Result<Box<dyn Transformation>, DataError>;
 }
 
-/// Chooses records.
+/// Selects the records to which a transformation applies.
 pub trait Predicate: Send + Sync + std::fmt::Debug {
     fn matches(&self, record: &ConnectRecord) -> bool;
 
-    /// As [`Predicate::matches`], for predicates that cannot always decide. The worker calls this one.
+    /// Fallible version of [`Predicate::matches`], which is the one that the worker calls.
     ///
     /// # Errors
-    /// When there is no answer for this record. It goes to the error handler.
+    /// If the predicate cannot be evaluated. The record is passed to the error handler.
     fn test(&self, record: &ConnectRecord) -> Result<bool, DataError> {
         Ok(self.matches(record))
     }
 }
 
-/// A predicate as a plugin: its configuration keys and how to make one.
+/// Configuration keys and factory of a predicate.
 pub trait PredicatePlugin: Send + Sync {
     fn config_def(&self) -> ConfigDef;
 
-    /// `config` has the prefix (`predicates.alias.`) taken off.
+    /// Creates a predicate. `config` has its prefix (`predicates.alias.`) stripped.
     ///
     /// # Errors
-    /// When a value of the configuration does not work.
+    /// If the configuration is invalid.
     fn make(&self, config: &Config) -> Result<Box<dyn Predicate>, DataError>;
 }

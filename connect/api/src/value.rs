@@ -1,7 +1,7 @@
 //! Connect's values.
 //!
-//! A value is always in its physical form: a `Timestamp` is an `Int64`, a `Decimal` is `Bytes`. What it means is given
-//! by the name of its schema ([`super::logical`]).
+//! Values are always in physical form: a `Timestamp` is an `Int64` and a `Decimal` is `Bytes`. The
+//! schema name gives the logical type ([`super::logical`]).
 
 use bytes::Bytes;
 use protocol::Str;
@@ -9,7 +9,7 @@ use protocol::Str;
 use super::error::DataError;
 use super::schema::{Schema, Type};
 
-/// A value of Connect's data model. `Null` is a value of every optional schema and of no schema at all.
+/// A value of Connect's data model. `Null` is valid with an optional schema or without a schema.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub enum Value {
     #[default]
@@ -24,7 +24,7 @@ pub enum Value {
     String(Str),
     Bytes(Bytes),
     Array(Vec<Value>),
-    /// Pairs in the order in which they came; keys need not be strings.
+    /// Entries in insertion order. Keys need not be strings.
     Map(Vec<(Value, Value)>),
     Struct(Struct),
 }
@@ -37,10 +37,10 @@ pub struct Struct {
 }
 
 impl Struct {
-    /// One value a field, in the schema's order.
+    /// Creates a struct with one value per field, in schema order.
     ///
     /// # Errors
-    /// When the schema is no struct, or the number or types of the values differ from its fields.
+    /// If the schema is not a struct, or the values do not match its fields.
     pub fn new(schema: Schema, values: Vec<Value>) -> Result<Struct, DataError> {
         if schema.type_() != Type::Struct || schema.fields().len() != values.len() {
             return Err(DataError::new(format!(
@@ -65,7 +65,7 @@ impl Struct {
         &self.values
     }
 
-    /// The values, for whoever makes another struct of them.
+    /// Consumes the struct and returns its values.
     pub fn into_values(self) -> Vec<Value> {
         self.values
     }
@@ -85,7 +85,7 @@ impl Value {
         matches!(self, Value::Null)
     }
 
-    /// The value's own type; none for null.
+    /// Returns the value's type, or `None` for null.
     pub fn type_(&self) -> Option<Type> {
         Some(match self {
             Value::Null => return None,
@@ -104,10 +104,10 @@ impl Value {
         })
     }
 
-    /// Checks that this is a value of `schema`, all the way down.
+    /// Validates the value against `schema` recursively.
     ///
     /// # Errors
-    /// Null where the schema is required, or a value of another type.
+    /// If a required value is null or has the wrong type.
     pub fn check(&self, schema: &Schema) -> Result<(), DataError> {
         let Some(type_) = self.type_() else {
             if schema.is_optional() || schema.default_value().is_some() {
@@ -151,7 +151,7 @@ pub struct SchemaAndValue {
 }
 
 impl SchemaAndValue {
-    /// No schema and no value: what every converter makes of a null.
+    /// No schema and no value. Every converter deserializes null to this.
     pub const NULL: SchemaAndValue = SchemaAndValue { schema: None, value: Value::Null };
 
     pub fn new(schema: Schema, value: Value) -> SchemaAndValue {
@@ -165,7 +165,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_struct_takes_only_values_of_its_fields() {
+    fn struct_rejects_mismatched_values() {
         let schema = SchemaBuilder::structure()
             .field("name", Schema::string())
             .field("age", Schema::optional_int32())
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn collections_are_checked_all_the_way_down() {
+    fn validates_collections_recursively() {
         let schema =
             SchemaBuilder::map(Schema::string(), SchemaBuilder::array(Schema::int8()).build())
                 .build();

@@ -1,4 +1,4 @@
-//! Decompression of blocks and pages, which never gives more than [`MAX_BLOCK_BYTES`].
+//! Block and page decompression, with output limited to [`MAX_BLOCK_BYTES`].
 
 use std::io::Read;
 
@@ -24,7 +24,7 @@ pub(crate) fn unsnappy(bytes: &[u8]) -> Result<Vec<u8>, FileError> {
     snap::raw::Decoder::new().decompress_vec(bytes).map_err(FileError::damaged)
 }
 
-/// A block of LZ4 does not say how long it will be, so the room is doubled until it fits.
+/// LZ4 blocks do not store their decompressed size, so the buffer doubles until it fits.
 pub(crate) fn unlz4(bytes: &[u8]) -> Result<Vec<u8>, FileError> {
     let mut room = (bytes.len() * 4 + 64).min(MAX_BLOCK_BYTES);
     loop {

@@ -2,10 +2,10 @@
 
 use connect_api::ConnectError;
 
-/// Why a file cannot be written or read any further. Trying again with the same bytes gives the same error.
+/// An error reading or writing a file. Retrying with the same bytes gives the same error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FileError {
-    /// The bytes are not what the format prescribes.
+    /// The file is malformed.
     #[error("the file is damaged or of another format: {0}")]
     Damaged(String),
     /// The file may be valid, but it uses something that is not supported or exceeds a limit.

@@ -11,10 +11,10 @@ use crate::config::{self, Settings};
 use crate::writer::Encoding;
 use crate::{FileError, FileReader, FileWriter, Next, avro, lines, parquet};
 
-/// How many schemas' plans are kept for further files.
+/// Number of cached schema plans.
 const KEPT_PLANS: usize = 16;
 
-/// What `format.class` chooses.
+/// The format selected by `format.class`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum FormatKind {
@@ -38,12 +38,13 @@ pub struct FileFormat {
 type Plans<P> = Arc<Mutex<Vec<(Option<Schema>, Arc<P>)>>>;
 
 impl FileFormat {
-    /// `format.class` and the keys of the formats. Without a default class the key is required.
+    /// Defines `format.class` and the format keys. The class is required if it has no default.
     pub fn config_def(default_class: Option<&str>) -> ConfigDef {
         config::formats(default_class)
     }
 
-    /// `s3.compression.type` and its like, which gzip the formats that are not compressed inside.
+    /// Defines `s3.compression.type` and its equivalents, which gzip formats that have no built-in
+    /// compression.
     pub fn gzip_config_def() -> ConfigDef {
         config::gzip()
     }
@@ -51,12 +52,12 @@ impl FileFormat {
     /// Reads the keys of both definitions. Without `format.class` the format is Avro.
     ///
     /// # Errors
-    /// A problem for each key whose value does not work.
+    /// Returns a problem for each invalid key.
     pub fn parse(config: &Config) -> Result<FileFormat, Vec<ConfigProblem>> {
         FileFormat::parse_class(config, config::CLASS)
     }
 
-    /// The same with the class in another key, such as `keys.format.class`.
+    /// Like `parse`, but reads the class from `key`, such as `keys.format.class`.
     ///
     /// # Errors
     /// As [`FileFormat::parse`].
@@ -75,21 +76,21 @@ impl FileFormat {
         self.kind
     }
 
-    /// The end of a file's name, with its dot: `.avro`, `.snappy.parquet`, `.json.gz`. With a class of the HDFS connector a Parquet
-    /// file ends in `.parquet` whatever its codec.
+    /// Returns the file extension with its dot: `.avro`, `.snappy.parquet`, `.json.gz`. The HDFS
+    /// connector's classes use `.parquet` regardless of the codec.
     pub fn extension(&self) -> &str {
         &self.extension
     }
 
-    /// Whether all values of a file must have the schema that its writer was made for.
+    /// Returns whether all values in a file must have the writer's schema.
     pub fn has_one_schema(&self) -> bool {
         matches!(self.kind, FormatKind::Avro | FormatKind::Parquet)
     }
 
-    /// Begins a file for values of `schema`.
+    /// Creates a writer for values of `schema`.
     ///
     /// # Errors
-    /// When the format cannot hold values of this schema, or values without one.
+    /// If the format does not support the schema, or requires one and none is given.
     pub fn writer(&self, schema: Option<&Schema>) -> Result<FileWriter, DataError> {
         let settings = &self.settings;
         let encoding: Box<dyn Encoding> = match self.kind {
@@ -106,7 +107,7 @@ impl FileFormat {
         Ok(FileWriter::new(encoding))
     }
 
-    /// The schema that an Avro file for values of `schema` has, as JSON.
+    /// Returns the Avro schema for `schema`, as JSON.
     ///
     /// # Errors
     /// When Avro cannot express the schema.
@@ -115,7 +116,7 @@ impl FileFormat {
         made.map(|(text, _)| text).map_err(|error| DataError::new(error.to_string()))
     }
 
-    /// Begins to read a file of `length` bytes. A file says itself how it is compressed, except one of raw bytes.
+    /// Creates a reader for a file of `length` bytes. Detects compression, except for raw bytes.
     pub fn reader(&self, length: u64) -> FileReader {
         let settings = Arc::clone(&self.settings);
         FileReader::new(match self.kind {
@@ -125,7 +126,7 @@ impl FileFormat {
         })
     }
 
-    /// All values of a file that is in memory.
+    /// Reads all values of an in-memory file.
     ///
     /// # Errors
     /// As [`FileReader::read`].
@@ -143,7 +144,7 @@ impl FileFormat {
     }
 }
 
-/// The plan that was made for an equal schema, or else a new one.
+/// Returns the cached plan for the schema, or creates one.
 fn kept<P>(
     plans: &Plans<P>,
     schema: Option<&Schema>,

@@ -1,8 +1,9 @@
 //! The formats of the files that connectors write to object stores and HDFS, and read from them.
 //!
-//! * [`FileFormat`]: a format with its settings, read from a connector's configuration. It makes the other two.
+//! * [`FileFormat`]: a format and its settings, parsed from a connector configuration. Creates
+//!   writers and readers.
 //! * [`FileWriter`]: turns values into the bytes of one file.
-//! * [`FileReader`]: turns the bytes of one file into values. It names the ranges that it needs.
+//! * [`FileReader`]: decodes one file into values, requesting byte ranges as needed.
 //!
 //! | [`FormatKind`] | a file is | needs |
 //! |---|---|---|
@@ -12,18 +13,19 @@
 //! | `Bytes` | each value, followed by a separator | bytes or strings |
 //! | `Text` | a line for each value | strings |
 //!
-//! In Parquet the fields of a struct are the columns; any other value is the column `value`. Lists and maps have the standard three
-//! levels. `Date`, `Time` and `Timestamp` are `DATE`, `TIME(MILLIS)` and `TIMESTAMP(MILLIS)`. A decimal is a fixed-length `DECIMAL` of
+//! In Parquet the fields of a struct are the columns; any other value is the column `value`. Lists
+//! and maps have the standard three levels. `Date`, `Time` and `Timestamp` are `DATE`,
+//! `TIME(MILLIS)` and `TIMESTAMP(MILLIS)`. A decimal is a fixed-length `DECIMAL` of
 //! [`decimal_precision`] digits.
 //!
-//! The crate must not know any store, the worker, or how files are named.
+//! This crate must not depend on any store, the worker, or file naming.
 //!
 //! # Invariants
 //! * Nothing here does I/O or looks at the clock.
-//! * A value that a writer refuses leaves the file as it was.
+//! * A rejected value leaves the file unchanged.
 //! * [`FileWriter::size`] depends on the values alone, not on when bytes were taken.
-//! * Files are not trusted: a reader holds a bounded part of one, and damage is an error.
-//! * No error holds a value of a record.
+//! * Files are untrusted: readers use bounded memory and report corruption as an error.
+//! * Errors never contain record values.
 
 mod avro;
 mod compression;

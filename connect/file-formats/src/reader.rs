@@ -8,22 +8,23 @@ use connect_api::{Schema, SchemaAndValue};
 
 use crate::FileError;
 
-/// How much of a file is asked for at a time, unless a block is larger.
+/// Read size, unless a block is larger.
 pub(crate) const CHUNK_BYTES: usize = 1 << 20;
 
-/// The largest line, block of Avro or page of Parquet, before and after decompression.
+/// Maximum size of a line, Avro block or Parquet page, compressed or not.
 pub(crate) const MAX_BLOCK_BYTES: usize = 64 << 20;
 
-/// What [`FileReader::read`] came to.
+/// The result of [`FileReader::read`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum Next {
     Value(SchemaAndValue),
-    /// The reader goes on when [`FileReader::supply`] has given it these bytes. The range is within the file and not empty.
+    /// The caller must pass these bytes to [`FileReader::supply`]. The range is non-empty and
+    /// within the file.
     Needs(Range<u64>),
     End,
 }
 
-/// Reads one file. It does no I/O: it asks for ranges, and asks again for one that was not supplied.
+/// A sans-I/O file reader. It requests byte ranges, repeating a request until it is supplied.
 #[derive(Debug)]
 pub struct FileReader {
     decoding: Box<dyn Decoding>,
@@ -32,9 +33,9 @@ pub struct FileReader {
     failure: Option<FileError>,
 }
 
-/// What differs between the formats.
+/// Format-specific decoding.
 pub(crate) trait Decoding: Debug + Send {
-    /// The next value after `to_skip` others, which it counts down.
+    /// Reads the next value after skipping `to_skip` values, decrementing the counter.
     fn read(&mut self, to_skip: &mut u64) -> Result<Next, FileError>;
 
     /// Takes exactly the bytes that `read` has asked for.
@@ -48,12 +49,13 @@ impl FileReader {
         FileReader { decoding, asked: None, to_skip: 0, failure: None }
     }
 
-    /// Leaves out the next `values`. Whole blocks among them are not decoded, and whole row groups are not asked for.
+    /// Skips `values` values. Fully skipped blocks are not decoded, and fully skipped row groups
+    /// are not requested.
     pub fn skip(&mut self, values: u64) {
         self.to_skip = self.to_skip.saturating_add(values);
     }
 
-    /// The next value, or what the reader needs for it.
+    /// Returns the next value, or requests more input.
     ///
     /// # Errors
     /// When the file is damaged or not supported. Every further call returns the same error.
@@ -73,7 +75,7 @@ impl FileReader {
         next
     }
 
-    /// Gives the reader the bytes that it has asked for. With any others the next [`FileReader::read`] fails.
+    /// Supplies the requested bytes. Any other input fails the next [`FileReader::read`].
     pub fn supply(&mut self, bytes: Bytes) {
         match self.asked.take() {
             Some(range) if range.end - range.start == bytes.len() as u64 => {
@@ -83,17 +85,18 @@ impl FileReader {
         }
     }
 
-    /// The schema of an Avro or Parquet file's values. It is known at the latest when `read` has returned a value or the end.
+    /// Returns the schema of an Avro or Parquet file. Always available once `read` has returned a
+    /// value or EOF.
     pub fn schema(&self) -> Option<&Schema> {
         self.decoding.schema()
     }
 }
 
-/// The part of a file that is read from its beginning to its end, and has come but was not used yet.
+/// Buffer of unconsumed input for a sequentially read file.
 #[derive(Debug)]
 pub(crate) struct Window {
     pub(crate) bytes: Bytes,
-    /// Where in the file `bytes` end.
+    /// File offset of the end of `bytes`.
     position: u64,
     length: u64,
 }
@@ -103,7 +106,7 @@ impl Window {
         Window { bytes: Bytes::new(), position: 0, length }
     }
 
-    /// Asks for a chunk, or for more if `bytes` are to be `wanted` long. None at the end of the file.
+    /// Requests a chunk, or more if needed to buffer `wanted` bytes. Returns `None` at EOF.
     pub(crate) fn ask(&self, wanted: usize) -> Option<Next> {
         let more = wanted.saturating_sub(self.bytes.len()).max(CHUNK_BYTES);
         let end = self.position.saturating_add(more as u64).min(self.length);

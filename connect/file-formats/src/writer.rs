@@ -7,12 +7,12 @@ use connect_api::{DataError, Schema, SchemaAndValue};
 
 use crate::FileError;
 
-/// Writes one file. The file is what [`take`](Self::take), [`flush`](Self::flush) and last [`finish`](Self::finish) return, in the order
-/// of the calls.
+/// A writer for one file. The file is the concatenated output of [`take`](Self::take),
+/// [`flush`](Self::flush) and finally [`finish`](Self::finish), in call order.
 #[derive(Debug)]
 pub struct FileWriter {
     encoding: Box<dyn Encoding>,
-    /// Finished bytes that nobody has taken yet.
+    /// Encoded bytes not yet taken.
     ready: Vec<u8>,
     records: u64,
     size: u64,
@@ -20,17 +20,18 @@ pub struct FileWriter {
     failure: Option<FileError>,
 }
 
-/// What differs between the formats. A block is what is compressed as one: a block of Avro or gzip, or a row group of Parquet.
+/// Format-specific encoding. A block is the unit of compression: an Avro or gzip block, or a
+/// Parquet row group.
 pub(crate) trait Encoding: Debug + Send + Sync {
-    /// Adds a value to the block and returns its size, or changes nothing.
+    /// Adds a value to the block and returns its size. Changes nothing on error.
     fn add(&mut self, value: &SchemaAndValue) -> Result<usize, DataError>;
 
     fn is_block_full(&self) -> bool;
 
-    /// Appends the block, if it has a value, and what has to come before it. Frees the block's memory.
+    /// Appends any pending header and the block, if non-empty. Frees the block's memory.
     fn end_block(&mut self, out: &mut Vec<u8>) -> Result<(), FileError>;
 
-    /// Appends what follows the last block.
+    /// Appends the file trailer.
     fn end_file(self: Box<Self>, _out: &mut Vec<u8>) -> Result<(), FileError> {
         Ok(())
     }
@@ -46,7 +47,8 @@ impl FileWriter {
     /// Adds a value. It is copied, so the writer keeps no fetched batch alive.
     ///
     /// # Errors
-    /// When the format cannot hold the value, or the file is for another schema. The file stays as it was.
+    /// If the format cannot represent the value, or its schema differs from the file's. The file is
+    /// unchanged.
     pub fn write(&mut self, value: &SchemaAndValue) -> Result<(), DataError> {
         self.size += self.encoding.add(value)? as u64;
         self.records += 1;
@@ -56,31 +58,31 @@ impl FileWriter {
         Ok(())
     }
 
-    /// How many values were written.
+    /// Returns the number of values written.
     pub fn records(&self) -> u64 {
         self.records
     }
 
-    /// The bytes of the values as the format encodes them, before compression. The same values always give the same size.
+    /// Returns the encoded size before compression, which depends only on the values.
     pub fn size(&self) -> u64 {
         self.size
     }
 
-    /// About how many bytes of memory the writer holds. After [`FileWriter::flush`] only Parquet holds any: what its footer will say of
-    /// each row group, which is some hundred bytes for each column.
+    /// Returns the approximate memory usage in bytes. After [`FileWriter::flush`], only Parquet's
+    /// footer metadata remains: a few hundred bytes per column and row group.
     pub fn memory(&self) -> usize {
         self.ready.capacity() + self.encoding.memory()
     }
 
-    /// How many bytes [`FileWriter::take`] would return.
+    /// Returns the number of bytes that [`FileWriter::take`] would return.
     pub fn ready(&self) -> usize {
         self.ready.len()
     }
 
-    /// Takes the bytes of the blocks and row groups that have ended because they were full. There may be none.
+    /// Takes the bytes of completed blocks and row groups, if any.
     ///
     /// # Errors
-    /// When compressing or encoding has failed. The file is lost then.
+    /// If compression or encoding failed. The file is then unusable.
     pub fn take(&mut self) -> Result<Bytes, FileError> {
         match &self.failure {
             Some(failure) => Err(failure.clone()),
@@ -88,8 +90,8 @@ impl FileWriter {
         }
     }
 
-    /// Ends the block or row group, frees its memory, and takes all bytes so far. Small row groups make a Parquet file large and slow to
-    /// query, so flush the writers that hold most.
+    /// Ends the block or row group, frees its memory, and takes all bytes so far. Small row groups
+    /// make a Parquet file large and slow to query, so flush the writers that hold most.
     ///
     /// # Errors
     /// As [`FileWriter::take`].
@@ -116,12 +118,12 @@ impl FileWriter {
     }
 }
 
-/// Bytes that hold no more memory than their length says.
+/// Converts to `Bytes` without spare capacity.
 fn exact(bytes: Vec<u8>) -> Bytes {
     bytes.into_boxed_slice().into()
 }
 
-/// Checks that a value belongs into a file of `schema`. A tombstone has no schema, and belongs into any that allows null.
+/// Checks that a value matches `schema`. A tombstone matches any nullable schema.
 pub(crate) fn check_schema(
     schema: Option<&Schema>,
     value: &SchemaAndValue,

@@ -18,13 +18,13 @@ pub enum Compatibility {
     Full,
 }
 
-/// How a value gets into a file.
+/// The result of matching a value against a file's schema.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Fit {
     Same,
-    /// This is the value in the file's schema.
+    /// The value projected to the file's schema.
     Projected(SchemaAndValue),
-    /// It needs a file of its own schema.
+    /// The value needs a new file with its schema.
     NewFile,
 }
 
@@ -42,7 +42,8 @@ impl Compatibility {
         }
     }
 
-    /// For a file whose values have the schema `file`. What has no version or cannot be projected gets a new file.
+    /// Matches `value` against the schema `file`. Values that are unversioned or cannot be
+    /// projected start a new file.
     pub fn fit(self, file: Option<&Schema>, value: &SchemaAndValue) -> Fit {
         if value.schema.as_ref() == file || *value == SchemaAndValue::NULL {
             return Fit::Same;

@@ -1,4 +1,4 @@
-//! A field of a record's value, and its text in a folder's name.
+//! Looks up record fields and formats them as directory names.
 
 use connect_api::{DataError, Schema, SchemaAndValue, Value, logical};
 use jiff::Timestamp;
@@ -7,14 +7,14 @@ use jiff::tz::TimeZone;
 use crate::escape;
 use crate::time::DAY_MS;
 
-/// What Hive calls the folder of null and of empty text.
+/// Hive's partition name for null and empty strings.
 const NO_VALUE: &str = "__HIVE_DEFAULT_PARTITION__";
-/// File systems allow no longer name of a folder.
+/// File system limit on the length of a directory name.
 const MAX_PART_BYTES: usize = 255;
 
 type Found<'a> = (Option<&'a Schema>, &'a Value);
 
-/// The field of this name, or else the nested one that its dots lead to.
+/// Finds a field by exact name, falling back to a dotted path.
 pub(crate) fn find<'a>(value: &'a SchemaAndValue, name: &str) -> Result<Found<'a>, DataError> {
     let whole = (value.schema.as_ref(), &value.value);
     let found = child(whole, name).or_else(|| name.split('.').try_fold(whole, child));

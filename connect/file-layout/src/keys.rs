@@ -24,7 +24,7 @@ pub(crate) const TIMEZONE: &str = "timezone";
 pub(crate) const EXTRACTOR: &str = "timestamp.extractor";
 pub(crate) const TIMESTAMP_FIELD: &str = "timestamp.field";
 
-/// Folders with open files for one Kafka partition, unless the configuration has a limit.
+/// Default limit on directories with open files per Kafka partition.
 pub(crate) const MOST_OPEN_FILES: i64 = 1000;
 
 pub(crate) fn def() -> ConfigDef {

@@ -10,16 +10,17 @@ use crate::partitioner::Partitioner;
 use crate::rotation::Limits;
 use crate::{Compatibility, FileName, Rotation, escape, keys, names, time};
 
-/// Where a record belongs.
+/// A record's destination.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Place {
-    /// Below the topic's folder, without a slash at either end: `partition=3`, `year=2026/month=12`.
+    /// Path relative to the topic directory, without outer slashes: `partition=3`,
+    /// `year=2026/month=12`.
     pub folder: String,
-    /// The record's time by `timestamp.extractor`, if the partitioner is one of time.
+    /// The timestamp from `timestamp.extractor`, if the partitioner is time-based.
     pub time_ms: Option<i64>,
 }
 
-/// The settings of folders, names and rotation.
+/// Directory, naming and rotation settings.
 #[derive(Clone, Debug)]
 pub struct Layout {
     topics_dir: String,
@@ -30,13 +31,14 @@ pub struct Layout {
 }
 
 impl Layout {
-    /// `topics.dir`, `flush.size`, `partitioner.class`, `schema.compatibility` and the keys that go with them.
+    /// Defines `topics.dir`, `flush.size`, `partitioner.class`, `schema.compatibility` and related
+    /// keys.
     pub fn config_def() -> ConfigDef {
         keys::def()
     }
 
     /// # Errors
-    /// The problems with keys of [`Layout::config_def`].
+    /// If any key of [`Layout::config_def`] is invalid.
     pub fn parse(config: &Config) -> Result<Layout, Vec<ConfigProblem>> {
         let (parsed, problems) = keys::def().parse(config);
         if !problems.is_empty() {
@@ -57,12 +59,12 @@ impl Layout {
         read().map_err(|problem| vec![problem])
     }
 
-    /// `topics.dir` without a slash at either end. It may be empty.
+    /// Returns `topics.dir` without leading or trailing slashes. May be empty.
     pub fn topics_dir(&self) -> &str {
         &self.topics_dir
     }
 
-    /// `topics/orders`.
+    /// Returns the topic's directory, such as `topics/orders`.
     pub fn topic_folder(&self, topic: &str) -> String {
         match self.topics_dir.as_str() {
             "" => escape(topic).into_owned(),
@@ -77,12 +79,13 @@ impl Layout {
         Ok(Place { folder: self.partitioner.folder(record, location)?, time_ms: location.time_ms })
     }
 
-    /// Whether the partitioner looks into values, so that it has no place for a tombstone.
+    /// Returns whether the partitioner reads values, and therefore cannot place tombstones.
     pub fn reads_values(&self) -> bool {
         self.partitioner.reads_values()
     }
 
-    /// The names before `=` in the parts of each folder, which are the partition columns of a Hive table. `None` if a part has none.
+    /// Returns the Hive partition columns: the name before `=` in each path segment. Returns `None`
+    /// if a segment has no name.
     pub fn partition_columns(&self) -> Option<Vec<String>> {
         self.partitioner.columns()
     }
@@ -98,12 +101,12 @@ impl Layout {
         self.names.write(partition, first, last, extension)
     }
 
-    /// Reads a name that [`Layout::file_name`] gave to a file of this topic, whatever its extension and the width of its offsets.
+    /// Parses a name from [`Layout::file_name`] for `topic`, with any extension and offset width.
     pub fn parse_file_name(&self, topic: &str, name: &str) -> Option<FileName> {
         self.names.read(topic, name)
     }
 
-    /// For one Kafka partition.
+    /// Creates the rotation state for one Kafka partition.
     pub fn rotation(&self) -> Rotation {
         Rotation::new(Arc::clone(&self.limits))
     }

@@ -1,8 +1,10 @@
-//! Which file a sink writes a record to, when its files end, and what they are called. The sinks for object stores and HDFS share it.
+//! Partitioning, rotation and naming of files, shared by the object store and HDFS sinks.
 //!
-//! * [`Layout`]: the settings. It gives each record its [`Place`], and each file its name. [`Places`] remembers the last one.
-//! * [`Rotation`]: when the open files of one Kafka partition end. They all end together.
-//! * [`Compatibility`]: whether a value fits into a file of another schema, by `schema.compatibility`.
+//! * [`Layout`]: the settings. Assigns each record a [`Place`] and names files. [`Places`] caches
+//!   the last place.
+//! * [`Rotation`]: decides when to close a Kafka partition's open files, which rotate together.
+//! * [`Compatibility`]: whether a value fits into a file of another schema, by
+//!   `schema.compatibility`.
 //!
 //! A sink does this for each record:
 //!
@@ -17,12 +19,12 @@
 //!
 //! Without records it closes the files at [`Rotation::due_ms`].
 //!
-//! The crate must not know any store, or the worker.
+//! This crate must not depend on any store or the worker.
 //!
 //! # Invariants
 //! * Nothing here does I/O or looks at the clock.
-//! * No folder or name has a part that is empty, `.` or `..`, whatever a record holds.
-//! * No error holds a value of a record.
+//! * No path segment is empty, `.` or `..`, regardless of record content.
+//! * Errors never contain record values.
 
 mod compatibility;
 mod field;

@@ -1,4 +1,4 @@
-//! The names of files, and text as a part of a path.
+//! File names and path segment escaping.
 
 use std::borrow::Cow;
 use std::fmt::Write as _;
@@ -8,7 +8,7 @@ use connect_api::config::Parsed;
 
 use crate::keys;
 
-/// What a file's name says.
+/// A parsed file name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FileName {
     pub partition: i32,
@@ -58,8 +58,8 @@ impl Names {
     }
 }
 
-/// Text as one part of a path. What Hive escapes in a partition's value becomes `%2F` and the like, which query engines read back.
-/// So do the dots of `.` and `..`. Empty text becomes `%`.
+/// Escapes text as one path segment. Percent-encodes the characters that Hive escapes in partition
+/// values, which query engines decode, and the dots of `.` and `..`. Empty text becomes `%`.
 pub fn escape(text: &str) -> Cow<'_, str> {
     let is_dots = matches!(text, "." | "..");
     let is_special = |c: char| {
@@ -99,7 +99,7 @@ pub fn unescape(part: &str) -> String {
     text
 }
 
-/// A folder as a person wrote it, without empty parts.
+/// Normalizes a user-supplied directory by removing empty segments.
 pub(crate) fn folder(text: &str) -> Result<String, &'static str> {
     let parts: Vec<&str> = text.split('/').filter(|part| !part.is_empty()).collect();
     if parts.iter().any(|part| matches!(*part, "." | "..")) {

@@ -1,4 +1,4 @@
-//! The folder of a record, by `partitioner.class`.
+//! Selects a record's directory according to `partitioner.class`.
 
 use connect_api::config::{ConfigProblem, Parsed};
 use connect_api::{DataError, SinkRecord};
@@ -21,10 +21,10 @@ pub(crate) enum Partitioner {
     Time { extractor: Extractor, length_ms: i64, format: PathFormat, zone: TimeZone },
 }
 
-/// What is known of a record's place before its folder has a name.
+/// A record's location before the directory name is formatted.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Location {
-    /// Records of the same number have the same folder: it is the Kafka partition, or the beginning of the period.
+    /// The Kafka partition or period start. Equal numbers imply the same directory.
     pub(crate) number: Option<i64>,
     pub(crate) time_ms: Option<i64>,
 }

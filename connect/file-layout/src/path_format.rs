@@ -1,4 +1,4 @@
-//! `path.format`: a pattern of Joda-Time. Its `Y` is the year of the calendar, and its weeks are those of ISO 8601.
+//! `path.format`: a Joda-Time pattern. `Y` is the calendar year, and weeks follow ISO 8601.
 
 use std::fmt::Write as _;
 
@@ -12,11 +12,11 @@ const LETTERS: &str = "YyxwMDdeEaHkKhmsSZ";
 #[derive(Clone, Debug)]
 enum Part {
     Text(char),
-    /// A letter, and how often it stands in a row.
+    /// A pattern letter and its repeat count.
     Field(char, usize),
 }
 
-/// The parts of each folder.
+/// The parts of each path segment.
 #[derive(Clone, Debug)]
 pub(crate) struct PathFormat(Vec<Vec<Part>>);
 
@@ -48,14 +48,14 @@ impl PathFormat {
         }
         let folders = parts.split(|part| matches!(part, Part::Text('/')));
         let format = PathFormat(folders.filter(|f| !f.is_empty()).map(<[_]>::to_vec).collect());
-        // A field always gives digits or letters, so one time shows what all times give.
+        // Fields always produce digits or letters, so checking one timestamp is enough.
         if names::folder(&format.write(&Zoned::default()))?.is_empty() {
             return Err("TimeBasedPartitioner needs a pattern".to_owned());
         }
         Ok(format)
     }
 
-    /// Whether it depends on the language.
+    /// Returns whether the output depends on the locale.
     pub(crate) fn has_words(&self) -> bool {
         let is_word =
             |part: &Part| matches!(part, Part::Field('E' | 'a', _) | Part::Field('M', 3..));
@@ -95,7 +95,7 @@ impl PathFormat {
     }
 }
 
-/// A field that is no number, for `strftime`.
+/// Returns the `strftime` specifier for a non-numeric field.
 fn word(letter: char, count: usize) -> Option<&'static str> {
     Some(match (letter, count) {
         ('M', 3) => "%b",

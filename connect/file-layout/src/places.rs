@@ -4,17 +4,17 @@ use connect_api::{DataError, SinkRecord};
 
 use crate::{Layout, Place};
 
-/// Remembers the last place, for one [`Layout`].
+/// A cache of the last place for one [`Layout`].
 #[derive(Debug, Default)]
 pub struct Places {
     topic: String,
-    /// That of its location.
+    /// The number of the cached location.
     number: Option<i64>,
     place: Place,
 }
 
 impl Places {
-    /// As [`Layout::place`], but the folder begins with [`Layout::topic_folder`].
+    /// Like [`Layout::place`], but prefixes the directory with [`Layout::topic_folder`].
     ///
     /// # Errors
     /// As [`Layout::place`].

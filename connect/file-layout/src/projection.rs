@@ -1,4 +1,4 @@
-//! A value in another version of its schema.
+//! Projects values between schema versions.
 
 use connect_api::{Schema, Struct, Type, Value, logical};
 
@@ -6,7 +6,8 @@ use connect_api::{Schema, Struct, Type, Value, logical};
 const NUMBERS: [Type; 6] =
     [Type::Int8, Type::Int16, Type::Int32, Type::Int64, Type::Float32, Type::Float64];
 
-/// Fields that `to` lacks are left out, and those that `from` lacks get their defaults. `None` if the value does not fit.
+/// Fields that `to` lacks are left out, and those that `from` lacks get their defaults. `None` if
+/// the value does not fit.
 pub(crate) fn project(value: &Value, from: &Schema, to: &Schema) -> Option<Value> {
     if from == to {
         return Some(value.clone());

@@ -16,7 +16,7 @@ pub(crate) struct Limits {
     schedule_ms: Option<i64>,
     idle_ms: Option<i64>,
     folders: usize,
-    /// Only with a limit of record time.
+    /// Applies only when rotating by record time.
     has_one_folder: bool,
     zone: TimeZone,
 }
@@ -38,7 +38,7 @@ impl Limits {
     }
 }
 
-/// Counts what the open files of one Kafka partition hold together.
+/// Rotation state of all open files of one Kafka partition.
 #[derive(Clone, Debug)]
 pub struct Rotation {
     limits: Arc<Limits>,
@@ -64,7 +64,8 @@ impl Rotation {
         }
     }
 
-    /// Whether the files end before a record of this place is written. Never while there are none.
+    /// Returns whether to rotate before writing a record to `place`. Always `false` without open
+    /// files.
     pub fn ends_before(&self, place: &Place, now_ms: i64) -> bool {
         let limits = &self.limits;
         let is_late = match (self.first_time_ms, place.time_ms, limits.record_time_ms) {
@@ -78,7 +79,7 @@ impl Rotation {
             || (is_at_limit && !self.folders.contains(&place.folder))
     }
 
-    /// A record was written, by which its file has grown by `bytes` before compression.
+    /// Accounts for a written record of `bytes` uncompressed bytes.
     pub fn add(&mut self, place: &Place, bytes: u64, now_ms: i64) {
         if self.records == 0 {
             let next = |interval| time::next_in_day(now_ms, interval, &self.limits.zone);
@@ -93,18 +94,18 @@ impl Rotation {
         }
     }
 
-    /// Whether the files end after the record that was added last.
+    /// Returns whether to rotate after the last added record.
     pub fn is_full(&self) -> bool {
         self.records >= self.limits.records
             || self.limits.bytes.is_some_and(|limit| self.bytes >= limit)
     }
 
-    /// When the files end by the wall clock, in milliseconds since 1970. `None` while there are none.
+    /// Returns the wall-clock rotation time in epoch milliseconds, or `None` without open files.
     pub fn due_ms(&self) -> Option<i64> {
         self.due_ms.into_iter().chain(self.idle_at_ms).min()
     }
 
-    /// The files were closed or dropped.
+    /// Resets the state after the files were closed or dropped.
     pub fn reset(&mut self) {
         *self = Rotation::new(Arc::clone(&self.limits));
     }

@@ -22,7 +22,8 @@ pub(crate) fn zone(parsed: &Parsed) -> Result<TimeZone, ConfigProblem> {
     zone.ok_or_else(|| ConfigProblem::invalid(keys::TIMEZONE, why))
 }
 
-/// When the period that a time lies in begins, in milliseconds of local time from 1970. `None` outside the years ±9999.
+/// Returns the start of the period containing `time_ms`, in local epoch milliseconds. Returns
+/// `None` outside the years ±9999.
 pub(crate) fn period(time_ms: i64, length_ms: i64, zone: &TimeZone) -> Option<i64> {
     let offset = zone.to_offset(Timestamp::from_millisecond(time_ms).ok()?);
     let local_ms = time_ms + i64::from(offset.seconds()) * 1000;

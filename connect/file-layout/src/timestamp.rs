@@ -1,4 +1,4 @@
-//! The time of a record, by `timestamp.extractor`.
+//! Extracts record timestamps according to `timestamp.extractor`.
 
 use connect_api::config::{ConfigProblem, Parsed};
 use connect_api::{ConnectRecord, DataError, Value, logical};

@@ -1,11 +1,11 @@
-//! A bounded cache for keys that can only be compared, as Connect's schemas.
+//! A bounded cache for keys that support only equality, such as Connect schemas.
 
 use std::collections::HashMap;
 
-/// Entries in groups, such as the schemas of a topic. The entry that was not used for longest makes room.
+/// An LRU cache with grouped entries, such as the schemas of a topic.
 #[derive(Debug)]
 pub struct Cache<K, V> {
-    /// In a group, the entry that was used last comes first: it is nearly always the next one asked for.
+    /// Each group is ordered most recent first, since that entry is nearly always requested next.
     groups: HashMap<String, Vec<Entry<K, V>>>,
     len: usize,
     capacity: usize,
@@ -24,7 +24,7 @@ impl<K, V> Cache<K, V> {
         Cache { groups: HashMap::new(), len: 0, capacity, clock: 0 }
     }
 
-    /// The key may be replaced by an equal one.
+    /// Looks up an entry. The caller may replace the key with an equal one.
     pub fn get(&mut self, group: &str, is: impl Fn(&K) -> bool) -> Option<(&mut K, &V)> {
         let entries = self.groups.get_mut(group)?;
         let at = entries.iter().position(|entry| is(&entry.key))?;
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_entry_not_used_for_longest_goes() {
+    fn evicts_least_recently_used_entry() {
         let mut cache = Cache::new(3);
         for (group, key) in [("a", 1), ("b", 1), ("a", 2), ("a", 2)] {
             cache.insert(group, key, ());

@@ -1,11 +1,12 @@
-//! Limits the time of a translation in [`crate::embedded`]. Its work can grow with the product of the sizes of schema and record.
+//! Limits the time of a translation in [`crate::embedded`]. Its work can grow with the product of
+//! the sizes of schema and record.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 use crate::format::FormatError;
 
-/// The clock is read once for so many steps.
+/// Number of steps between clock reads.
 const STEPS_PER_READING: u8 = 16;
 
 #[derive(Clone, Copy)]
@@ -19,7 +20,7 @@ thread_local! {
     static STATE: Cell<State> = const { Cell::new(State::Unlimited) };
 }
 
-/// Gives the thread its former state back, also after a panic.
+/// Restores the thread's previous state, even on panic.
 struct Former(State);
 
 impl Drop for Former {
@@ -28,13 +29,13 @@ impl Drop for Former {
     }
 }
 
-/// The result of `work`. None if a codec in it has stopped because it needs more than this time.
+/// Runs `work` with a time limit. Returns `None` if a codec aborted because of the limit.
 pub fn within<T>(time: Duration, work: impl FnOnce() -> T) -> Option<T> {
     let _former = Former(STATE.replace(State::Running { end: Instant::now() + time, steps: 0 }));
     Some(work()).filter(|_| !matches!(STATE.get(), State::Over))
 }
 
-/// To be called before work that grows no faster than the sum of the sizes of schema and record.
+/// Checks the deadline. Call before work that is at most linear in schema and record size.
 pub(crate) fn step() -> Result<(), FormatError> {
     match STATE.get() {
         State::Unlimited => Ok(()),
@@ -46,7 +47,7 @@ pub(crate) fn step() -> Result<(), FormatError> {
     }
 }
 
-/// To be called before work that cannot be stopped: at worst it takes `count` times the time `each`.
+/// Checks that time remains for uninterruptible work of at most `count` times `each`.
 pub(crate) fn reserve(count: usize, each: Duration) -> Result<(), FormatError> {
     let needed =
         Duration::try_from_secs_f64(each.as_secs_f64() * count as f64).unwrap_or(Duration::MAX);

@@ -1,6 +1,7 @@
-//! Payloads as JSON, for readers and writers that have no codec: the clients of a REST proxy.
+//! Converts payloads to and from JSON for REST proxy clients.
 //!
-//! Avro has its JSON encoding, Protobuf its JSON mapping. A document with a JSON Schema is checked against it, and stays as it is.
+//! Uses Avro's JSON encoding and Protobuf's JSON mapping. JSON Schema documents are validated and
+//! left unchanged.
 
 use std::fmt::Debug;
 
@@ -11,21 +12,22 @@ use serde_json::Value as Json;
 use crate::format::{Definition, FormatError};
 use crate::{avro, json, protobuf};
 
-/// The longest result of one translation. A schema's names and defaults are repeated in it, so a short input is no limit.
+/// Maximum output size. Output repeats schema names and defaults, so the input size does not bound
+/// it.
 pub const MAX_RESULT_BYTES: usize = 64 << 20;
 
-/// Translates the payloads of one schema. Both methods append to `out`, which after an error may end in a part of the result.
+/// A JSON codec for one schema. Both methods append to `out` and may leave partial output on error.
 pub trait JsonCodec: Debug + Send + Sync {
     /// # Errors
-    /// When the text is no value of the schema.
+    /// If the text does not match the schema.
     fn encode(&self, json: &str, out: &mut Vec<u8>) -> Result<(), FormatError>;
 
     /// # Errors
-    /// When the bytes are no value of the schema.
+    /// If the bytes do not match the schema.
     fn decode(&self, payload: &Bytes, out: &mut Vec<u8>) -> Result<(), FormatError>;
 }
 
-/// The codec of a schema, whose language has the name that a registry gives it.
+/// Creates a codec for a schema. `schema_type` is the registry's name for the format.
 ///
 /// # Errors
 /// When the schema is not valid.
@@ -58,13 +60,13 @@ where
     }
 }
 
-/// A number, also as text. None for one that `narrow` makes infinite.
+/// Parses a number or numeric string. Returns `None` if `narrow` overflows.
 pub(crate) fn float<F: Copy + Into<f64>>(json: &Json, narrow: fn(f64) -> F) -> Option<F> {
     let wide = json.as_f64().or_else(|| json.as_str()?.trim().parse().ok())?;
     Some(narrow(wide)).filter(|number| (*number).into().is_finite() == wide.is_finite())
 }
 
-/// A whole number, also as text or as `1e3`.
+/// Parses an integer, accepting strings and forms like `1e3`.
 pub(crate) fn integer<N: TryFrom<i128>>(json: &Json) -> Option<N> {
     let exact = match json {
         Json::Number(number) => number.as_i128(),

@@ -1,54 +1,54 @@
-//! What a format does, whoever uses it.
+//! Traits that every format implements.
 
 use std::fmt::Debug;
 
 use bytes::Bytes;
 use connect_api::{Schema, SchemaAndValue, Value};
 
-/// A schema as a registry has it.
+/// A schema as stored in a registry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Definition {
     pub text: String,
-    /// The names and texts of the schemas that it refers to, each after those that it refers to itself.
+    /// Names and texts of the referenced schemas, dependencies first.
     pub imports: Vec<(String, String)>,
 }
 
 impl Definition {
-    /// A schema that refers to no other.
+    /// Creates a definition without references.
     pub fn new(text: impl Into<String>) -> Definition {
         Definition { text: text.into(), imports: Vec::new() }
     }
 }
 
-/// How the schema that values are written in has to fit the schema that they have.
+/// The required compatibility between the target schema and the values' schema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fit {
-    /// It is what [`Format::describe`] made of theirs.
+    /// The target was generated from the values' schema by [`Format::describe`].
     Own,
-    /// It is somebody else's, and has to be able to hold whatever their schema allows.
+    /// An external target that must accept everything the values' schema allows.
     Strict,
-    /// It is somebody else's, and only the values that come have to fit.
+    /// An external target that must accept only the actual values.
     Lenient,
 }
 
 /// A schema language, and the encoding that goes with it.
 pub trait Format: Debug + Send + Sync {
-    /// The registry's name of the language, such as `AVRO`.
+    /// Returns the registry's schema type, such as `AVRO`.
     fn schema_type(&self) -> &'static str;
 
-    /// The text of the schema for values of `schema`, or for values that have none.
+    /// Returns the schema text for `schema`, or for schemaless values.
     ///
     /// # Errors
-    /// When the language cannot say it.
+    /// If the format cannot express the schema.
     fn describe(&self, schema: Option<&Schema>) -> Result<String, FormatError>;
 
-    /// The name of the record that a schema describes, if it has one.
+    /// Returns the schema's record name, if any.
     fn record_name(&self, definition: &Definition) -> Option<String>;
 
-    /// Plans how values of `schema` are written as `target` has them.
+    /// Creates an encoder that writes values of `schema` in the `target` schema.
     ///
     /// # Errors
-    /// When the two do not fit.
+    /// If the schemas are incompatible.
     fn encoder(
         &self,
         schema: Option<&Schema>,
@@ -56,7 +56,7 @@ pub trait Format: Debug + Send + Sync {
         fit: Fit,
     ) -> Result<Box<dyn Encoder>, FormatError>;
 
-    /// Plans how bytes of a schema are read. Values get `version` unless the schema states one itself.
+    /// Creates a decoder. Values get `version` unless the schema specifies one.
     ///
     /// # Errors
     /// When the schema is not valid, or Connect's data model cannot hold it.
@@ -72,7 +72,7 @@ pub trait Encoder: Debug + Send + Sync {
     /// Appends to `out`.
     ///
     /// # Errors
-    /// When the value does not fit. `out` may then end in a part of it.
+    /// If the value does not match the schema. `out` may then hold partial output.
     fn encode(&self, value: &Value, out: &mut Vec<u8>) -> Result<(), FormatError>;
 }
 
@@ -81,17 +81,17 @@ pub trait Decoder: Debug + Send + Sync {
     /// The value's strings and bytes may be views into `payload`.
     ///
     /// # Errors
-    /// When the bytes are no value of the schema.
+    /// If the bytes do not match the schema.
     fn decode(&self, payload: &Bytes) -> Result<SchemaAndValue, FormatError>;
 
-    /// The schema of the values; for Protobuf, of those of the first message.
+    /// Returns the schema of decoded values. For Protobuf, uses the first message.
     ///
     /// # Errors
-    /// When they have none.
+    /// If the values are schemaless.
     fn schema(&self) -> Result<Schema, FormatError>;
 }
 
-/// Why a schema or a value cannot be translated.
+/// An error converting a schema or value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FormatError {
     /// No value of this schema can be translated.

@@ -31,7 +31,8 @@ pub(crate) fn split(full_name: &str) -> (&str, &str) {
     full_name.rsplit_once('.').unwrap_or(("", full_name))
 }
 
-/// Gives what Confluent's converters give: the name as an HTML form encodes it, with `_` for each sign that is left.
+/// Scrubs a name as Confluent's converters do: form-encodes it, then replaces remaining symbols
+/// with `_`.
 pub(crate) fn scrub(name: &str) -> String {
     let mut scrubbed = String::with_capacity(name.len());
     if name.starts_with(|first: char| first.is_ascii_digit()) {

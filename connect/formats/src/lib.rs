@@ -1,19 +1,22 @@
-//! Data whose schemas are in a schema registry: its formats, and Connect's converters for them.
+//! Schema registry formats and their Connect converters.
 //!
-//! * [`wire`]: how a record says which schema it has.
+//! * [`wire`]: encoding of schema IDs in records.
 //! * [`registry`]: a client of the registry's REST API.
-//! * [`cache`]: keeps what is compiled from its answers.
-//! * [`subject`]: under which name a schema is registered.
-//! * [`format`]: what a format does. [`avro`], [`json`] and [`protobuf`] are formats.
+//! * [`cache`]: a cache for compiled schemas.
+//! * [`subject`]: subject name strategies.
+//! * [`format`]: the traits implemented by [`avro`], [`json`] and [`protobuf`].
 //! * [`embedded`]: payloads of each format as JSON. [`deadline`] limits the time for one.
 //! * [`plugins`]: each format as a converter.
 //!
-//! The crate must not know the worker or the registry's insides. Only `converter` knows plugins and their configuration.
+//! This crate must not depend on the worker or registry internals. Only `converter` deals with
+//! plugins and their configuration.
 //!
 //! # Invariants
-//! * A format does no I/O. It compiles a plan once for a schema, and a plan goes directly between values and bytes.
-//! * Bytes from a topic and schemas from a registry are not trusted: time and memory grow no faster than their size ([`limits`]).
-//! * No error holds a password or a value of a record.
+//! * Formats do no I/O. They compile one plan per schema, which converts directly between values
+//!   and bytes.
+//! * Bytes from a topic and schemas from a registry are not trusted: time and memory grow no faster
+//!   than their size ([`limits`]).
+//! * Errors never contain passwords or record values.
 
 pub mod avro;
 pub mod cache;

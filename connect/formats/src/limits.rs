@@ -1,25 +1,27 @@
-//! How large and deep schemas and values may be.
+//! Size and depth limits for schemas and values.
 
 use std::cell::Cell;
 
 use crate::format::FormatError;
 
-/// Levels of a schema or a value. Code that walks them recurses.
+/// Maximum nesting depth of a schema or value, which bounds recursion.
 pub const MAX_DEPTH: usize = 64;
 
-/// Types in a schema. A named type counts each time it is used, because a short text can use one a billion times.
+/// Maximum types in a schema. Every use of a named type counts, since a short schema can expand to
+/// a billion uses.
 pub const MAX_TYPES: usize = 100_000;
 
-/// Values that a record may hold however short it is. Some values take no bytes, so its length alone is no limit.
+/// Values allowed in a record of any length. Some values take no bytes, so length alone does not
+/// bound them.
 pub const FREE_VALUES: usize = 10_000;
 
-/// Further values that a record may hold for each of its bytes.
+/// Additional values allowed per byte of a record.
 pub const VALUES_PER_BYTE: usize = 4;
 
-/// The same, counting the fields that a union or a message leaves empty.
+/// Additional values allowed per byte, including unset union and message fields.
 pub const SPARSE_VALUES_PER_BYTE: usize = 32;
 
-/// Values that a record may hold however long it is.
+/// Maximum number of values in a record.
 pub const MAX_VALUES: usize = 5_000_000;
 
 pub(crate) fn check_depth(depth: usize) -> Result<(), FormatError> {
@@ -54,7 +56,7 @@ impl Visited {
     }
 }
 
-/// Counts down the values that one record may still hold.
+/// The remaining value budget of one record.
 #[derive(Debug)]
 pub(crate) struct Allowance {
     dense: Cell<usize>,
@@ -80,12 +82,13 @@ impl Allowance {
         self.take_both(values, values)
     }
 
-    /// For the fields of a union or a message: a few bytes make a wide struct, and that is no abuse.
+    /// Charges for union or message fields, where a few bytes can legitimately produce a wide
+    /// struct.
     pub(crate) fn take_sparse(&self, fields: usize) -> Result<(), FormatError> {
         self.take_both(fields / (SPARSE_VALUES_PER_BYTE / VALUES_PER_BYTE), fields)
     }
 
-    /// After a failure nothing is left, also for a caller that goes on.
+    /// A failure exhausts the budget, in case the caller continues.
     fn take_both(&self, dense: usize, all: usize) -> Result<(), FormatError> {
         let left = self.dense.take().checked_sub(dense).zip(self.all.take().checked_sub(all));
         let Some((dense, all)) = left else {

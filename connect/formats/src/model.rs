@@ -1,11 +1,11 @@
-//! Questions about Connect's schemas that every format asks.
+//! Connect schema helpers shared by all formats.
 
 use connect_api::{Schema, Struct, Type, Value};
 use serde_json::{Map, Value as Json};
 
 use crate::format::FormatError;
 
-/// The parameter of a decimal that says how many digits it may have.
+/// Schema parameter for a decimal's precision.
 pub(crate) const PRECISION: &str = "connect.decimal.precision";
 
 /// The schema of an array's items or of a map's values.
@@ -22,7 +22,7 @@ pub(crate) fn is_text(schema: &Schema) -> bool {
     schema.type_() == Type::String && !schema.is_optional()
 }
 
-/// The symbols of an enum, which are the parameters whose names go on from `parameter`.
+/// Returns an enum's symbols: the parameters whose names are prefixed by `parameter`.
 pub(crate) fn symbols<'a>(schema: &'a Schema, parameter: &str) -> Vec<&'a str> {
     let names = schema.parameters().keys();
     names.filter_map(|name| name.strip_prefix(parameter)?.strip_prefix('.')).collect()
@@ -50,7 +50,8 @@ pub(crate) fn structure(schema: &Schema, values: Vec<Value>) -> Result<Value, Fo
     Struct::new(schema.clone(), values).map(Value::Struct).map_err(FormatError::data)
 }
 
-/// Connect has no unions. A struct stands for one, with a field for each member, of which one is set.
+/// Builds a union value. Connect has no unions, so this is a struct with one field per member and
+/// one field set.
 pub(crate) fn union_of(schema: &Schema, member: usize, value: Value) -> Result<Value, FormatError> {
     let mut values = vec![Value::Null; schema.fields().len()];
     if let Some(field) = values.get_mut(member) {
@@ -91,7 +92,7 @@ pub(crate) fn required(schema: Option<&Schema>) -> Result<&Schema, FormatError> 
     schema.ok_or_else(|| FormatError::schema("the value has no schema; use JsonConverter for it"))
 }
 
-/// How many values a copy of this one makes.
+/// Returns the number of values that a copy creates.
 pub(crate) fn count(value: &Value) -> usize {
     1 + match value {
         Value::Array(items) => items.iter().map(count).sum(),

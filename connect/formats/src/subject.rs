@@ -1,4 +1,4 @@
-//! Under which name a schema is registered.
+//! Subject naming.
 
 use connect_api::Role;
 
@@ -14,7 +14,7 @@ pub enum Strategy {
 }
 
 impl Strategy {
-    /// The strategy of a Java class, with or without its package.
+    /// Returns the strategy for a simple or qualified Java class name.
     pub fn of_class(class: &str) -> Option<Strategy> {
         let name = class.strip_prefix("io.confluent.kafka.serializers.subject.").unwrap_or(class);
         match name.to_ascii_lowercase().as_str() {
@@ -25,7 +25,7 @@ impl Strategy {
         }
     }
 
-    /// None when the strategy needs the name of a record and there is none.
+    /// Returns the subject, or `None` if a required record name is missing.
     pub fn subject(
         self,
         topic: &str,

@@ -1,4 +1,4 @@
-//! Numbers of seven bits a byte, as Avro and Protobuf have them.
+//! Variable-length integers, as used by Avro and Protobuf.
 
 use crate::format::FormatError;
 

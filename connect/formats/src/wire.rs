@@ -1,4 +1,4 @@
-//! How a record says which schema it has.
+//! The wire format of schema IDs in records.
 //!
 //! | version | bytes |
 //! |---|---|
@@ -14,7 +14,7 @@ use connect_api::Role;
 use connect_api::converter::RawHeader;
 use serde::{Deserialize, Serialize};
 
-/// What a registry knows a schema by.
+/// A schema's identifier in a registry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SchemaId {
     Id(i32),
@@ -32,7 +32,7 @@ impl fmt::Display for SchemaId {
     }
 }
 
-/// Why bytes name no schema.
+/// An error parsing a schema ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WireError {
     #[error(
@@ -44,13 +44,14 @@ pub enum WireError {
     Short(usize),
 }
 
-/// What comes before a payload, in version 0.
+/// Returns the version 0 payload prefix.
 pub fn prefix(id: i32) -> [u8; 5] {
     let [a, b, c, d] = id.to_be_bytes();
     [0, a, b, c, d]
 }
 
-/// The schema and the payload of a key or value. The last header that names a schema counts before a prefix.
+/// Splits a key or value into schema ID and payload. The last schema header takes precedence over a
+/// prefix.
 ///
 /// # Errors
 /// When neither names a schema.
@@ -69,7 +70,7 @@ pub fn split(
     }
 }
 
-/// The header that may name the schema of a key or value.
+/// Returns the name of the schema ID header for a key or value.
 pub fn header_name(role: Role) -> &'static str {
     match role {
         Role::Key => "__key_schema_id",
@@ -107,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_header_of_the_role_counts() {
+    fn last_header_for_role_wins() {
         let header = |role, id| (header_name(role).into(), Some(prefix(id).to_vec().into()));
         let headers = [header(Role::Value, 1), header(Role::Value, 2), header(Role::Key, 3)];
         assert_eq!(value(&headers, b"ab"), Ok(("2".into(), "ab".into())));

@@ -1,4 +1,4 @@
-//! What workers share: connectors and tasks.
+//! Units of assignment: connectors and tasks.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -22,7 +22,7 @@ impl fmt::Display for TaskId {
     }
 }
 
-/// What runs on one worker at a time. Connectors sort before tasks.
+/// A unit of work that runs on one worker at a time. Connectors sort before tasks.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Job {
     /// The connector itself, without its tasks.
@@ -30,11 +30,11 @@ pub enum Job {
     Task(TaskId),
 }
 
-/// Connectors and tasks.
+/// A set of connectors and tasks.
 pub type Work = BTreeSet<Job>;
 
 impl Job {
-    /// The connector that this is or belongs to.
+    /// Returns the name of the job's connector.
     pub fn connector(&self) -> &str {
         match self {
             Job::Connector(name) => name,
@@ -46,7 +46,7 @@ impl Job {
         matches!(self, Job::Task(_))
     }
 
-    /// A connector and its first `tasks` tasks.
+    /// Returns the jobs for a connector and its first `tasks` tasks.
     pub fn all_of(connector: &str, tasks: u32) -> impl Iterator<Item = Job> {
         let tasks = (0..tasks).map(move |task| Job::Task(TaskId::new(connector, task)));
         std::iter::once(Job::Connector(connector.to_owned())).chain(tasks)

@@ -1,23 +1,24 @@
-//! How Connect workers share connectors and tasks: Kafka Connect's group protocol, without sockets, threads or clock.
+//! Kafka Connect's group protocol for distributing connectors and tasks, without sockets, threads
+//! or clocks.
 //!
-//! | module | what |
+//! | module | purpose |
 //! |---|---|
-//! | [`member`] | one worker's membership: what it runs, when it joins again, until when it may run |
-//! | [`assignor`] | what the leader assigns, eagerly or incrementally |
-//! | [`wire`] | the bytes in JoinGroup and SyncGroup, as Kafka Connect writes them |
-//! | [`session_key`] | when the leader writes a new session key |
+//! | [`member`] | one worker's membership: its jobs, rejoins and lease |
+//! | [`assignor`] | eager and incremental assignment |
+//! | [`wire`] | Kafka Connect's JoinGroup and SyncGroup payloads |
+//! | [`session_key`] | session key rotation |
 //!
-//! Must not know: tokio, the client, what a connector does.
+//! This crate must not depend on tokio, the client, or connector behavior.
 //!
 //! # Invariants
-//! - The leader assigns a job only if no member says that it has the job.
-//! - A member says that it has a job until the job has stopped.
-//! - A member's right to run ends before the coordinator can form a generation without it.
-//! - A suspended job goes on only if no other worker can have had it meanwhile.
+//! - The leader assigns a job only if no member claims it.
+//! - A member claims a job until the job has stopped.
+//! - A member's lease expires before the coordinator can form a generation without it.
+//! - A suspended job resumes only if no other worker can have owned it meanwhile.
 //!
-//! Times are milliseconds of a clock that never goes back, unless they say otherwise.
+//! Times are monotonic milliseconds unless stated otherwise.
 
-/// Whether a simulation has switched this bug on; `false` in what is released.
+/// Whether a simulation has enabled this bug. Always `false` in releases.
 macro_rules! planted {
     ($owner:expr, $bug:ident) => {{
         #[cfg(feature = "planted")]

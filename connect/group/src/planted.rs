@@ -1,34 +1,34 @@
-//! Bugs made on purpose, to see that the simulation finds them.
+//! Deliberate bugs that verify the simulation's checks.
 
-/// A known way to be wrong. Only there with the feature `planted`, and only when a test asks for it.
+/// A bug that tests can inject. Requires the `planted` feature.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Planted {
-    /// The right to run is counted from when an answer arrived, not from when the request was sent.
+    /// The lease starts when the response arrives instead of when the request was sent.
     LeaseFromAnswer,
-    /// A heartbeat renews a right to run that has ended.
+    /// A heartbeat renews an expired lease.
     EndedLeaseRenewed,
-    /// Heartbeats prolong the right to run however long a rebalance has waited for the worker.
+    /// Heartbeats extend the lease past the rebalance timeout.
     RebalanceTimeoutIgnored,
-    /// A worker joins again while revoked jobs are still stopping.
+    /// A worker rejoins while revoked jobs are still stopping.
     JoinBeforeStopped,
-    /// Suspended jobs go on whatever generations the worker has missed.
+    /// Suspended jobs resume regardless of missed generations.
     ResumedWithoutProof,
-    /// A worker starts jobs before it has read the configs that they were assigned by.
+    /// A worker starts jobs before reading its assignment's configs.
     StartBeforeCaughtUp,
     /// Jobs of a lost membership that are still stopping may run under the next one.
     LeftoversRun,
-    /// A worker does not join again after a revocation.
+    /// A worker does not rejoin after a revocation.
     NoRejoinAfterRevocation,
-    /// The leader does not join again when the delay for a missing worker is over.
+    /// The leader does not rejoin when a missing worker's delay expires.
     DelayNeverEnds,
     /// The leader assigns a job in the round in which it revokes it.
     AssignWhileRevoking,
-    /// A worker whose jobs are suspended does not get into the next generation, so they never go on.
+    /// A suspended worker never joins the next generation, so its jobs never resume.
     SuspendedForEver,
 }
 
 impl Planted {
-    /// All of them.
+    /// All variants.
     pub const ALL: [Planted; 11] = [
         Planted::LeaseFromAnswer,
         Planted::EndedLeaseRenewed,
@@ -45,7 +45,7 @@ impl Planted {
 }
 
 impl crate::Member {
-    /// Makes a known mistake from here on.
+    /// Injects a bug.
     pub fn plant(&mut self, planted: Option<Planted>) {
         self.planted = planted;
         self.assignor.planted = planted;

@@ -3,14 +3,14 @@
 /// The protocol type in JoinGroup.
 pub const PROTOCOL_TYPE: &str = "connect";
 
-/// A value of `connect.protocol`. A worker also follows those before its own.
+/// A value of `connect.protocol`. A worker also supports all older protocols.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Protocol {
     /// Every worker stops everything before every rebalance.
     Eager,
     /// Incremental cooperative rebalancing (KIP-415).
     Compatible,
-    /// The same, and workers sign their requests to each other (KIP-507).
+    /// Cooperative rebalancing with signed inter-worker requests (KIP-507).
     #[default]
     Sessioned,
 }
@@ -18,7 +18,7 @@ pub enum Protocol {
 impl Protocol {
     const BEST_FIRST: [Protocol; 3] = [Protocol::Sessioned, Protocol::Compatible, Protocol::Eager];
 
-    /// The name in JoinGroup.
+    /// Returns the name used in JoinGroup.
     pub fn name(self) -> &'static str {
         match self {
             Protocol::Eager => "default",
@@ -27,12 +27,12 @@ impl Protocol {
         }
     }
 
-    /// Reads a name in JoinGroup.
+    /// Parses a JoinGroup protocol name.
     pub fn from_name(name: &str) -> Option<Protocol> {
         Self::BEST_FIRST.into_iter().find(|protocol| protocol.name() == name)
     }
 
-    /// Reads a value of `connect.protocol`, in any case.
+    /// Parses a `connect.protocol` value, ignoring case.
     pub fn from_config(value: &str) -> Option<Protocol> {
         match value.trim().to_ascii_lowercase().as_str() {
             "eager" => Some(Protocol::Eager),
@@ -42,12 +42,12 @@ impl Protocol {
         }
     }
 
-    /// Whether workers keep their jobs during a rebalance.
+    /// Returns whether workers keep their jobs during a rebalance.
     pub fn is_cooperative(self) -> bool {
         self != Protocol::Eager
     }
 
-    /// What a worker with this setting offers, best first.
+    /// Returns the protocols to offer, in order of preference.
     pub fn offered(self) -> impl Iterator<Item = Protocol> {
         Self::BEST_FIRST.into_iter().filter(move |protocol| *protocol <= self)
     }

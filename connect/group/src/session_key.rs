@@ -1,17 +1,17 @@
-//! When the leader writes a new session key to the config topic (KIP-507). Times are milliseconds since 1970.
+//! Session key rotation (KIP-507). Times are epoch milliseconds.
 
-/// How keys are made: `inter.worker.key.*`.
+/// Key generation settings: `inter.worker.key.*`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyPolicy {
     /// `inter.worker.key.generation.algorithm`
     pub algorithm: String,
-    /// `inter.worker.key.size`; `None` takes a key of any size.
+    /// `inter.worker.key.size`. `None` accepts any size.
     pub size_bits: Option<usize>,
     /// `inter.worker.key.ttl.ms`; with 0 a key never expires.
     pub ttl_ms: u64,
 }
 
-/// What the config topic says about its last key.
+/// Metadata of the latest key in the config topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KeyInUse<'a> {
     pub algorithm: &'a str,
@@ -20,10 +20,11 @@ pub struct KeyInUse<'a> {
 }
 
 impl KeyPolicy {
-    /// How long the leader of a `sessioned` group waits before it writes a new key: 0 for now, `None` for ever.
+    /// Returns the time until the leader of a `sessioned` group rotates the key: 0 for now, `None`
+    /// for never.
     pub fn rotate_in_ms(&self, key: Option<KeyInUse<'_>>, now_ms: i64) -> Option<u64> {
         let Some(key) = key.filter(|key| self.allows(key)) else { return Some(0) };
-        // A key from a clock that is ahead counts as new.
+        // A key with a future timestamp counts as new.
         let age = u64::try_from(now_ms.saturating_sub(key.created_ms)).unwrap_or(0);
         (self.ttl_ms > 0).then(|| self.ttl_ms.saturating_sub(age))
     }
@@ -39,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_is_replaced_when_it_is_missing_old_or_of_another_kind() {
+    fn rotates_missing_expired_or_mismatched_key() {
         let policy = KeyPolicy { algorithm: "HmacSHA256".into(), size_bits: None, ttl_ms: 100 };
         let key = KeyInUse { algorithm: "HmacSHA256", size_bits: 256, created_ms: 1_000 };
         assert_eq!(policy.rotate_in_ms(None, 1_000), Some(0));

@@ -23,15 +23,15 @@ use crate::runtime::sink_task::SinkParts;
 use crate::runtime::source_task::SourceParts;
 use crate::runtime::task::{TaskLaunch, supervise_for};
 
-/// Everything that a source task runs with.
+/// The components of a running source task.
 #[deprecated(since = "0.2.0", note = "use `connect::runtime::source_task::SourceParts`")]
 pub type SourceRun = SourceParts<Reporter>;
 
-/// Everything that a sink task runs with.
+/// The components of a running sink task.
 #[deprecated(since = "0.2.0", note = "use `connect::runtime::sink_task::SinkParts`")]
 pub type SinkRun = SinkParts<Reporter>;
 
-/// What a task is started with that reports to an executor.
+/// Start parameters of a task that reports to an executor.
 #[derive(Debug)]
 #[deprecated(since = "0.2.0", note = "use `connect::runtime::task::TaskLaunch`")]
 pub struct TaskStart {

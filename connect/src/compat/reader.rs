@@ -1,4 +1,5 @@
-//! Follows a text file by byte position alone. It is a [`TextReader`] without a configured encoding and a stored checksum.
+//! Tails a text file by byte position. Wraps a [`TextReader`] with no configured encoding or
+//! checksum.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -8,7 +9,7 @@ use bytes::Bytes;
 pub use crate::connectors::file::text_reader::MAX_LINE_BYTES;
 use crate::connectors::file::text_reader::{self, TextReader};
 
-/// Why a file cannot be followed.
+/// An error reading a file.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     #[error("cannot read {path}: {source}")]
@@ -28,18 +29,18 @@ pub struct Line {
     pub end: u64,
 }
 
-/// Why a read delivered no more lines.
+/// The reason a read stopped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Seen {
     /// There may be more.
     More,
-    /// The end of the file; so many bytes of a line without an ending wait there.
+    /// End of file, with the length of any unterminated line.
     End { unfinished: usize },
     /// There is no such file.
     Missing,
 }
 
-/// Follows one file.
+/// A reader that tails one file.
 #[derive(Debug)]
 pub struct FileReader(TextReader);
 
@@ -48,12 +49,12 @@ impl FileReader {
         FileReader(TextReader::new(path, None, position, None))
     }
 
-    /// After the last line that was delivered.
+    /// Returns the position after the last delivered line.
     pub fn position(&self) -> u64 {
         self.0.position()
     }
 
-    /// The next complete lines, at most `max`. A missing file is no error; an unreadable one is.
+    /// Reads up to `max` complete lines. A missing file is not an error.
     ///
     /// # Errors
     /// When the file cannot be read or holds a line longer than [`MAX_LINE_BYTES`].

@@ -1,4 +1,4 @@
-//! What a running task reports to an executor.
+//! Task reporting to an executor.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use crate::herder::executor::Message;
 use crate::runtime::event::Epoch;
 use crate::runtime::reporting::{self, Notes};
 
-/// Reports of one run of a task.
+/// The reporter for one run of a task.
 #[derive(Clone, Debug)]
 pub struct Reporter {
     pub id: TaskId,
@@ -29,17 +29,17 @@ impl Reporter {
         Reporter { id, epoch, events, topic_tracking, notes: Arc::default() }
     }
 
-    /// The task has started.
+    /// Reports that the task has started.
     pub async fn running(&self) {
         reporting::Reporter::from(self.clone()).running().await;
     }
 
-    /// What the task waits for; sent when it changes.
+    /// Reports what the task is waiting for, if it changed.
     pub async fn note(&mut self, note: Option<String>) {
         reporting::Reporter::from(self.clone()).note(note).await;
     }
 
-    /// The task uses a topic for the first time.
+    /// Reports the task's first use of a topic.
     pub async fn topic_used(&self, topic: &str, discovered_ms: i64) {
         reporting::Reporter::from(self.clone()).topic_used(topic, discovered_ms).await;
     }

@@ -1,4 +1,4 @@
-//! The configuration keys that every connector has, beside its own (Kafka's `ConnectorConfig`).
+//! Configuration keys common to all connectors (Kafka's `ConnectorConfig`).
 
 mod common;
 mod errors;
@@ -34,15 +34,15 @@ pub const TRANSACTION_INTERVAL_MS: &str = "transaction.boundary.interval.ms";
 pub const OFFSETS_TOPIC: &str = "offsets.storage.topic";
 pub const TOPIC_CREATION_PARTITIONS: &str = "topic.creation.default.partitions";
 pub const TOPIC_CREATION_REPLICATION: &str = "topic.creation.default.replication.factor";
-/// What begins with this is a configuration of the topics that a source makes.
+/// Prefix of the configs for topics that a source creates.
 pub const TOPIC_CREATION_DEFAULT_PREFIX: &str = "topic.creation.default.";
 
-/// Most tasks of one connector, a bound on what one request can make a worker start.
+/// Maximum tasks per connector, which bounds the work that one request can start.
 pub const MAX_TASKS: i64 = 1000;
 
 const COMMON: &str = "Common";
 
-/// The keys of sinks.
+/// Defines the sink connector keys.
 pub fn sink_def() -> ConfigDef {
     common_def()
         .define(
@@ -61,7 +61,7 @@ pub fn sink_def() -> ConfigDef {
         )
 }
 
-/// As [`Validator::OneOf`], whatever the case of the letters.
+/// A case-insensitive [`Validator::OneOf`].
 pub(crate) fn one_of_any_case(text: &str, words: &[&str]) -> Result<(), String> {
     if words.iter().any(|word| word.eq_ignore_ascii_case(text)) {
         return Ok(());
@@ -69,7 +69,7 @@ pub(crate) fn one_of_any_case(text: &str, words: &[&str]) -> Result<(), String> 
     Err(format!("String must be one of (case insensitive): {}", words.join(", ")))
 }
 
-/// Whether a key has this word as its value, whatever the case of the letters.
+/// Returns whether the key's value is `word`, ignoring case.
 pub(crate) fn is_word(parsed: &super::Parsed, key: &str, word: &str) -> bool {
     parsed.text(key).is_some_and(|text| text.eq_ignore_ascii_case(word))
 }
@@ -90,14 +90,14 @@ mod tests {
     }
 
     #[test]
-    fn a_minimal_source_and_sink_are_fine() {
+    fn accepts_minimal_source_and_sink() {
         let base = [(NAME, "a"), (CONNECTOR_CLASS, "FileStreamSource")];
         assert!(problems(&source_def(), &base).is_empty());
         assert!(problems(&sink_def(), &base).is_empty());
     }
 
     #[test]
-    fn what_this_worker_cannot_do_is_refused() {
+    fn rejects_unsupported_settings() {
         let base = [
             (NAME, "a\nb"),
             (CONNECTOR_CLASS, "X"),

@@ -1,5 +1,5 @@
-//! A connector in a file, in any of the three forms that Kafka's standalone worker takes: properties, a JSON object of keys
-//! and values, or the body of `POST /connectors`.
+//! Connector files in the three forms that Kafka's standalone worker accepts: properties, a JSON
+//! object, or the body of `POST /connectors`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -13,7 +13,7 @@ use crate::herder::{Herder, HerderError, PutMode, TargetState};
 
 const INITIAL_STATE: &str = "initial_state";
 
-/// A connector that is to be created.
+/// A connector definition read from a file.
 #[derive(Clone, Debug)]
 pub struct ConnectorFile {
     name: String,
@@ -23,7 +23,7 @@ pub struct ConnectorFile {
 
 impl ConnectorFile {
     /// # Errors
-    /// When the file cannot be read, has none of the three forms, or gives the connector no name.
+    /// If the file is unreadable, is in none of the three forms, or lacks a connector name.
     pub fn read(path: &Path) -> Result<ConnectorFile, FileError> {
         ConnectorFile::parse(path, file::content(path)?)
     }
@@ -46,10 +46,10 @@ impl ConnectorFile {
         Ok(ConnectorFile { name, initial_state, file })
     }
 
-    /// Checks the configuration. The worker need not have reached Kafka for that.
+    /// Validates the configuration. Does not require a connection to Kafka.
     ///
     /// # Errors
-    /// The keys that do not work.
+    /// If any key is invalid.
     pub fn check(&self, herder: &Herder) -> Result<(), FileError> {
         let problems = herder.check(&self.file.config);
         if problems.is_empty() { Ok(()) } else { Err(self.file.error(problems)) }
@@ -58,7 +58,7 @@ impl ConnectorFile {
     /// Creates the connector in a worker that is ready.
     ///
     /// # Errors
-    /// When the configuration does not work, or there is a connector of that name.
+    /// If the configuration is invalid or the connector already exists.
     pub async fn create(&self, herder: &Herder) -> Result<(), FileError> {
         let config = self.file.config.clone();
         let created = herder.put_config(&self.name, config, PutMode::Create, self.initial_state);
@@ -108,7 +108,7 @@ fn from_json(path: &Path, text: &str) -> Result<(ConfigFile, Option<TargetState>
     if problems.is_empty() { Ok((file, initial_state)) } else { Err(file.error(problems)) }
 }
 
-/// The line of each `"key":` in a text of JSON.
+/// Returns the line number of each `"key":` in JSON text.
 fn key_lines(text: &str) -> BTreeMap<String, usize> {
     let mut lines = BTreeMap::new();
     for (number, line) in (1..).zip(text.lines()) {

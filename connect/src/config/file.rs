@@ -1,4 +1,4 @@
-//! A configuration that was read from a file, and problems that name the file and the line.
+//! Configuration files, with errors that report the file and line.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,11 +15,11 @@ const MAX_FILE_BYTES: u64 = 1 << 20;
 pub struct ConfigFile {
     pub config: Config,
     pub(super) path: PathBuf,
-    /// The line of each key, from 1.
+    /// One-based line number of each key.
     pub(super) lines: BTreeMap<String, usize>,
 }
 
-/// Why a file cannot be used.
+/// An error loading a configuration file.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum FileError {
@@ -35,7 +35,7 @@ pub enum FileError {
     Invalid(Vec<FileProblem>),
 }
 
-/// A sentence about a key of a file.
+/// A diagnostic for one key of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FileProblem {
     path: PathBuf,
@@ -55,7 +55,7 @@ impl ConfigFile {
     /// Reads a `.properties` file.
     ///
     /// # Errors
-    /// When the file cannot be read or is too large, or Java would refuse it.
+    /// If the file is unreadable, too large, or invalid by Java's rules.
     pub fn read(path: &Path) -> Result<ConfigFile, FileError> {
         ConfigFile::parse(path, content(path)?)
     }
@@ -70,7 +70,7 @@ impl ConfigFile {
         })
     }
 
-    /// The problems with the lines of their keys, in the order of the file.
+    /// Attaches line numbers to problems and sorts them by line.
     pub(crate) fn locate(&self, problems: Vec<ConfigProblem>) -> Vec<FileProblem> {
         let locate = |ConfigProblem { key, message }| FileProblem {
             path: self.path.clone(),
@@ -87,7 +87,7 @@ impl ConfigFile {
     }
 }
 
-/// All bytes of a file, which may be a pipe.
+/// Reads a whole file, which may be a pipe.
 pub(super) fn content(path: &Path) -> Result<Vec<u8>, FileError> {
     let mut content = Vec::new();
     let length = std::fs::File::open(path)

@@ -1,4 +1,4 @@
-//! The keys of a worker that say how it works with the others of its group (Kafka's `DistributedConfig`).
+//! Worker keys for group membership (Kafka's `DistributedConfig`).
 
 use connect_group::Protocol;
 
@@ -70,7 +70,6 @@ pub(super) fn group_def() -> ConfigDef {
         ))
 }
 
-/// What a worker's membership of its group needs.
 #[derive(Clone, Debug)]
 pub(crate) struct GroupSettings {
     pub(crate) protocol: Protocol,
@@ -80,7 +79,8 @@ pub(crate) struct GroupSettings {
     pub(crate) max_delay_ms: u32,
     pub(crate) sync_timeout_ms: u32,
     pub(crate) key_ttl_ms: u64,
-    /// Whether the leader writes the config topic in transactions, as exactly-once sources need it to.
+    /// Whether the leader writes the config topic in transactions, as exactly-once sources need it
+    /// to.
     pub(crate) fences_leaders: bool,
     pub(crate) instance_name: Option<String>,
 }
@@ -108,7 +108,7 @@ impl GroupSettings {
                 .filter(|name| !name.is_empty())
                 .map(str::to_owned),
         };
-        // The right to run lasts for nine tenths of the shorter timeout.
+        // The lease lasts 90% of the shorter timeout.
         let timeout_ms = settings.session_timeout_ms.min(settings.rebalance_timeout_ms);
         if u64::from(settings.heartbeat_interval_ms) * 10 >= u64::from(timeout_ms) * 9 {
             let why = "must be below nine tenths of session.timeout.ms and of rebalance.timeout.ms";
@@ -123,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_heartbeat_must_come_before_the_right_to_run_ends() {
+    fn heartbeat_interval_must_be_shorter_than_lease() {
         let is_valid = |key: &str, value: &str| {
             let (parsed, _) = group_def().parse(&[(key.to_owned(), value.to_owned())].into());
             GroupSettings::new(&parsed).is_ok()

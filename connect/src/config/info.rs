@@ -26,7 +26,7 @@ pub struct ConfigKeyInfo {
     pub order: i32,
 }
 
-/// Kafka's name since 4.1, and the one before.
+/// Serializes the field under both its Kafka 4.1 name and the older name.
 fn by_both_names<S: Serializer>(order: &i32, to: S) -> Result<S::Ok, S::Error> {
     let mut names = to.serialize_map(Some(2))?;
     names.serialize_entry("order", order)?;
@@ -52,7 +52,7 @@ impl From<&ConfigKey> for ConfigKeyInfo {
     }
 }
 
-/// `ConfigValueInfo`: the value of one key and what is wrong with it.
+/// `ConfigValueInfo`: a key's value and errors.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct ConfigValueInfo {
     pub name: String,
@@ -62,14 +62,14 @@ pub struct ConfigValueInfo {
     pub visible: bool,
 }
 
-/// `ConfigInfo`: a key and its value. A key that nobody defines has no definition.
+/// `ConfigInfo`: a key's definition and value. Unknown keys have no definition.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct ConfigInfo {
     pub definition: Option<ConfigKeyInfo>,
     pub value: ConfigValueInfo,
 }
 
-/// `ConfigInfos`: the answer to `/connector-plugins/{plugin}/config/validate`.
+/// `ConfigInfos`: the response of `/connector-plugins/{plugin}/config/validate`.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct ConfigInfos {
     pub name: String,
@@ -79,7 +79,7 @@ pub struct ConfigInfos {
 }
 
 impl ConfigInfos {
-    /// Reads `config` by `def`, then adds the problems that only the plugin itself can see.
+    /// Validates `config` against `def`, then adds the plugin's own problems.
     pub fn check(
         name: &str,
         def: &ConfigDef,
@@ -109,7 +109,7 @@ impl ConfigInfos {
         infos
     }
 
-    /// Adds a problem to those of its key.
+    /// Adds a problem to its key's errors.
     pub fn refuse(&mut self, problem: ConfigProblem) {
         self.error_count += 1;
         match self.configs.iter_mut().find(|info| info.value.name == problem.key) {
@@ -118,7 +118,7 @@ impl ConfigInfos {
         }
     }
 
-    /// Every error with the key it belongs to.
+    /// Returns all errors with their keys.
     pub fn problems(&self) -> Vec<ConfigProblem> {
         self.configs
             .iter()
@@ -166,7 +166,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shape_is_kafkas() {
+    fn json_shape_matches_kafka() {
         let def = ConfigDef::new()
             .define(
                 ConfigKey::required("topic", ConfigType::String).doc(Importance::High, "Where to."),

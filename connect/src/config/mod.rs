@@ -1,4 +1,4 @@
-//! Configurations of workers and connectors, how they are checked, and how all of it is shown over REST.
+//! Worker and connector configuration, its validation and its REST representation.
 
 pub mod connector;
 mod connector_file;

@@ -1,7 +1,7 @@
-//! Secrets in configurations: they are stored, and never shown.
+//! Redaction of secrets in configurations.
 //!
-//! A configuration that is read back over REST has [`HIDDEN`] in the place of each secret; one that is written with
-//! [`HIDDEN`] keeps the secret it had, so that a person may read, edit and write a configuration.
+//! REST responses replace each secret with [`HIDDEN`]. Writing [`HIDDEN`] back keeps the stored
+//! secret, so users can read, edit and write a configuration.
 
 pub use client::secret::HIDDEN;
 use client::secret::{is_reference, is_secret_key, passwords_in};
@@ -9,7 +9,8 @@ use client::secret::{is_reference, is_secret_key, passwords_in};
 use super::Config;
 use super::def::{ConfigDef, ConfigType};
 
-/// Whether a key holds a secret: its type is PASSWORD, or it has none and its name says so.
+/// Returns whether a key is a secret: it has type PASSWORD, or is undefined and has a secret-like
+/// name.
 pub fn is_secret(def: Option<&ConfigDef>, key: &str) -> bool {
     match def.and_then(|def| def.key(key)) {
         Some(known) => known.type_ == ConfigType::Password,
@@ -17,12 +18,12 @@ pub fn is_secret(def: Option<&ConfigDef>, key: &str) -> bool {
     }
 }
 
-/// Whether a value is a URL with a password in it.
+/// Returns whether a value is a URL that contains a password.
 pub fn is_in_value(value: &str) -> bool {
     !passwords_in(value).is_empty()
 }
 
-/// A copy for showing. References to secrets (`${env:NAME}`) are no secrets.
+/// Returns a redacted copy. References such as `${env:NAME}` are not redacted.
 pub fn redact(def: Option<&ConfigDef>, config: &Config) -> Config {
     config
         .iter()
@@ -37,7 +38,7 @@ fn hides(def: Option<&ConfigDef>, key: &str, value: &str) -> bool {
     !is_reference(value) && !value.is_empty() && (is_secret(def, key) || is_in_value(value))
 }
 
-/// Puts the stored secrets back where a configuration that is being written says [`HIDDEN`].
+/// Replaces [`HIDDEN`] placeholders with the stored secrets.
 pub fn restore(def: Option<&ConfigDef>, written: Config, stored: &Config) -> Config {
     written
         .into_iter()
@@ -73,14 +74,14 @@ mod tests {
     }
 
     #[test]
-    fn hidden_is_an_ordinary_word_where_there_is_no_secret() {
+    fn placeholder_is_literal_for_non_secret_keys() {
         let written = Config::from([("file".to_owned(), HIDDEN.to_owned())]);
         let stored = Config::from([("file".to_owned(), "a.txt".to_owned())]);
         assert_eq!(restore(None, written.clone(), &stored), written);
     }
 
     #[test]
-    fn a_definition_says_more_than_a_name() {
+    fn definition_overrides_name_heuristic() {
         let def = ConfigDef::new().define(ConfigKey::required("next.token", ConfigType::String));
         assert!(is_secret(None, "next.token") && is_secret(Some(&def), "other.token"));
         assert!(!is_secret(Some(&def), "next.token"));

@@ -23,7 +23,7 @@ pub(super) const ADMIN_LISTENERS: &str = "admin.listeners";
 const ALLOW_ORIGIN: &str = "access.control.allow.origin";
 const ALLOW_METHODS: &str = "access.control.allow.methods";
 
-/// The keys that this worker knows.
+/// Defines the worker keys.
 pub fn worker_def() -> ConfigDef {
     let converter = |name, default: &str, doc: &str| {
         ConfigKey::with_default(name, ConfigType::Class, default).doc(Importance::High, doc)
@@ -121,18 +121,18 @@ fn rest_def() -> ConfigDef {
 /// A worker's settings that tasks need.
 #[derive(Clone, Debug)]
 pub struct WorkerSettings {
-    /// The configuration as it was given, for the defaults of converters.
+    /// The original configuration, used for converter defaults.
     pub properties: Config,
     pub offset_flush_interval: Duration,
     pub graceful_timeout: Duration,
     pub topic_creation: bool,
     pub topic_tracking: bool,
     pub topic_reset: bool,
-    /// Connectors that are made over REST may name files outside the worker's folder.
+    /// Whether connectors created over REST may use files outside the worker's directory.
     pub files_outside: bool,
-    /// Where `/admin` is served; none: with the rest of the REST API.
+    /// Listeners for `/admin`. With `None`, it shares the REST API's listener.
     pub admin_listeners: Option<Vec<String>>,
-    /// Origins whose web pages may use the REST API, and the methods that they may use.
+    /// Allowed CORS origins and methods.
     pub allowed_origins: Vec<String>,
     pub allowed_methods: Vec<String>,
     pub(crate) tasks: TaskSettings,
@@ -144,7 +144,7 @@ pub struct WorkerSettings {
 
 impl WorkerSettings {
     /// # Errors
-    /// The keys whose values do not work.
+    /// If any key is invalid.
     pub fn new(properties: Config) -> Result<WorkerSettings, Vec<ConfigProblem>> {
         let (parsed, problems) = worker_def().parse(&properties);
         if !problems.is_empty() {
@@ -175,7 +175,8 @@ impl WorkerSettings {
         })
     }
 
-    /// As [`WorkerSettings::new`], with the config providers that the properties name and may themselves refer to.
+    /// Like [`WorkerSettings::new`], with the config providers that the properties define and may
+    /// reference.
     pub(crate) fn with_providers(
         plugins: &Plugins,
         properties: Config,
@@ -198,7 +199,7 @@ impl WorkerSettings {
         self.validation_timeout
     }
 
-    /// The class of a converter that the worker names or has by default.
+    /// Returns the configured or default converter class.
     pub fn converter_class(&self, key: &str) -> &str {
         self.parsed.text(key).unwrap_or_default()
     }

@@ -1,3 +1,3 @@
-//! The connectors that come with every worker. Those with heavy dependencies are crates of their own.
+//! Built-in connectors. Those with heavy dependencies live in separate crates.
 
 pub mod file;

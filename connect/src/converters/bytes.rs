@@ -1,4 +1,4 @@
-//! `org.apache.kafka.connect.converters.ByteArrayConverter`: bytes as they are.
+//! `org.apache.kafka.connect.converters.ByteArrayConverter`: passes bytes through unchanged.
 
 use bytes::Bytes;
 

@@ -1,4 +1,5 @@
-//! `org.apache.kafka.connect.storage.SimpleHeaderConverter`: header values as text, with their type guessed back.
+//! `org.apache.kafka.connect.storage.SimpleHeaderConverter`: header values as text, with types
+//! inferred on read.
 
 use bytes::Bytes;
 use protocol::Str;
@@ -7,9 +8,9 @@ use super::logical_text::Dates;
 use super::text;
 use crate::api::{DataError, HeaderConverter, Schema, SchemaAndValue, Value};
 
-/// Writes the text of a value. Reads `true` and `false` as booleans, whole numbers as the narrowest integer that holds
-/// them, other numbers as doubles, and everything else as a string. Kafka also guesses arrays, maps and dates; those
-/// stay strings here.
+/// Writes the text of a value. Reads `true` and `false` as booleans, whole numbers as the narrowest
+/// integer that holds them, other numbers as doubles, and everything else as a string. Kafka also
+/// guesses arrays, maps and dates; those stay strings here.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SimpleHeaderConverter;
 

@@ -9,16 +9,17 @@ const DAYS: [&str; 7] = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"];
 const MONTHS: [&str; 12] =
     ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
-/// How a point in time is written.
+/// The text format of timestamps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Dates {
-    /// `Tue Nov 14 22:13:20 UTC 2023`, as Java's `Date.toString` does; the file sink and `StringConverter`.
+    /// `Tue Nov 14 22:13:20 UTC 2023`, like Java's `Date.toString`. Used by the file sink and
+    /// `StringConverter`.
     Java,
-    /// `2023-11-14T22:13:20.000Z`, and only the date or the time of what has no more; headers.
+    /// `2023-11-14T22:13:20.000Z`, or just the date or time for those types. Used for headers.
     Iso,
 }
 
-/// The text of a value whose schema gives it another meaning than its type. None for all others.
+/// Formats a value of a logical type. Returns `None` for other types.
 pub fn to_string(schema: &Schema, value: &Value, dates: Dates) -> Option<String> {
     match (schema.name()?, value) {
         (_, Value::Bytes(unscaled)) => decimal(unscaled, decimal_scale(schema)?),
@@ -47,7 +48,8 @@ fn time(ms: i64, dates: Dates, type_: &str) -> String {
     }
 }
 
-/// Year, month and day of a number of days since 1970-01-01. Years are counted from March, so that a leap day is their last.
+/// Year, month and day of a number of days since 1970-01-01. Years are counted from March, so that
+/// a leap day is their last.
 fn date(day: i64) -> (i64, usize, i64) {
     const DAYS_TO_1970: i64 = 719_468;
     const DAYS_PER_400_YEARS: i64 = 146_097;

@@ -1,4 +1,5 @@
-//! The converters of fixed width: `Short`, `Integer`, `Long`, `Float`, `Double` and `Boolean` in big-endian bytes.
+//! The converters of fixed width: `Short`, `Integer`, `Long`, `Float`, `Double` and `Boolean` in
+//! big-endian bytes.
 
 use bytes::Bytes;
 
@@ -122,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_type_goes_both_ways() {
+    fn each_type_round_trips() {
         for (plugin, value) in [
             (FixedPlugin::SHORT, Value::Int16(-2)),
             (FixedPlugin::INTEGER, Value::Int32(-2)),
@@ -143,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn long_is_kafkas_eight_bytes() {
+    fn long_encoding_matches_kafka() {
         let converter = FixedPlugin::LONG.make(Role::Value, &Config::new()).unwrap();
         let bytes = Bytes::from_static(&[0, 0, 0, 0, 0, 0, 1, 0]);
         assert_eq!(converter.to_connect("t", Some(&bytes)).unwrap().value, Value::Int64(256));

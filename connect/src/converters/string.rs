@@ -10,7 +10,8 @@ use crate::api::{
 };
 use crate::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 
-/// Writes the text of any value; reads bytes as text, with U+FFFD for what is no UTF-8, as Kafka does.
+/// Writes any value as text. Reads bytes as UTF-8, replacing invalid sequences with U+FFFD as Kafka
+/// does.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct StringConverter;
 
@@ -90,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_goes_both_ways_and_anything_becomes_text() {
+    fn round_trips_text_and_stringifies_other_values() {
         let text = SchemaAndValue::new(Schema::string(), Value::string("čau"));
         let bytes = Converter::from_connect(&StringConverter, "t", &text).unwrap();
         let back = Converter::to_connect(&StringConverter, "t", bytes.as_ref()).unwrap();
@@ -104,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_utf8_are_replaced_as_in_java() {
+    fn replaces_invalid_utf8_like_java() {
         let bad = Bytes::from_static(b"a\xffb");
         let value = Converter::to_connect(&StringConverter, "t", Some(&bad)).unwrap().value;
         assert_eq!(value, Value::string("a\u{fffd}b"));

@@ -1,4 +1,4 @@
-//! Values as text, as Java's `toString` writes them: what `StringConverter` and the file sink write.
+//! Formats values like Java's `toString`, for `StringConverter` and the file sink.
 
 use std::fmt::Write;
 
@@ -10,14 +10,14 @@ pub fn append(out: &mut Vec<u8>, value: &Value) {
     append_with_schema(out, &SchemaAndValue { schema: None, value: value.clone() }, Dates::Java);
 }
 
-/// A value's text; bytes that are no UTF-8 become U+FFFD.
+/// Formats a value, replacing invalid UTF-8 with U+FFFD.
 pub fn to_string(value: &Value) -> String {
     let mut text = String::new();
     write(&mut text, None, value, Dates::Java);
     text
 }
 
-/// As [`append`]; the schema says which values are decimals, dates and times.
+/// Like [`append`], but uses the schema to format decimals, dates and times.
 pub fn append_with_schema(out: &mut Vec<u8>, value: &SchemaAndValue, dates: Dates) {
     let meaning =
         value.schema.as_ref().and_then(|s| logical_text::to_string(s, &value.value, dates));
@@ -33,7 +33,7 @@ pub fn append_with_schema(out: &mut Vec<u8>, value: &SchemaAndValue, dates: Date
     }
 }
 
-/// Writes a value's text; bytes that are no UTF-8 become U+FFFD.
+/// Writes a value, replacing invalid UTF-8 with U+FFFD.
 fn write(out: &mut String, schema: Option<&Schema>, value: &Value, dates: Dates) {
     if let Some(text) = schema.and_then(|schema| logical_text::to_string(schema, value, dates)) {
         out.push_str(&text);
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn values_look_as_in_java() {
+    fn formats_values_like_java() {
         let schema = SchemaBuilder::structure()
             .field("word", Schema::string())
             .field("gone", Schema::optional_string())
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn decimals_are_numbers_wherever_they_are() {
+    fn formats_nested_decimals_as_numbers() {
         let price = || Value::Bytes(bytes::Bytes::from_static(&[0x04, 0xd2]));
         let schema = decimal(2).build();
         assert_eq!(text(SchemaAndValue::new(schema.clone(), price())), "12.34");

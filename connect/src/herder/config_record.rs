@@ -23,7 +23,7 @@ pub enum ConfigRecord {
     Restart { name: String, include_tasks: bool, only_failed: bool },
 }
 
-/// A record of the config topic that is not in Kafka's format: it is logged and passed over.
+/// A malformed config topic record, which is logged and skipped.
 #[derive(Debug, thiserror::Error)]
 #[error("the record {key} of the config topic is not in Kafka's format: {why}")]
 pub struct ConfigRecordError {
@@ -38,11 +38,11 @@ const TARGET_STATE: &str = "target-state-";
 const RESTART: &str = "restart-connector-";
 
 impl ConfigRecord {
-    /// Reads a record. `None` for the kinds that concern a cluster of workers (session keys, fencing), and for log levels:
-    /// [`crate::loggers`] reads those.
+    /// Parses a record. Returns `None` for session keys, fencing records, and log levels, which
+    /// [`crate::loggers`] handles.
     ///
     /// # Errors
-    /// When the record is of a known kind and its value is not.
+    /// If a record of a known kind has an invalid value.
     pub fn parse(
         key: &str,
         value: Option<&[u8]>,
@@ -98,7 +98,7 @@ impl ConfigRecord {
         if let ConfigRecord::Task { config, .. } = self { Some(config) } else { None }
     }
 
-    /// The record's key and value.
+    /// Encodes the record's key and value.
     pub fn encode(&self) -> (String, Option<String>) {
         let properties = |config: &Config| json!({ "properties": config }).to_string();
         match self {
@@ -112,7 +112,7 @@ impl ConfigRecord {
             ConfigRecord::TargetState { name, state } => (
                 format!("{TARGET_STATE}{name}"),
                 state.map(|state| {
-                    // Workers before 3.5 read "state" alone and know no STOPPED.
+                    // Workers before 3.5 read only "state" and do not support STOPPED.
                     let old =
                         if state == TargetState::Started { state } else { TargetState::Paused };
                     json!({ "state": old.name(), "state.v2": state.name() }).to_string()
@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn records_are_kafkas_and_read_back() {
+    fn records_match_kafka_and_round_trip() {
         let config = Config::from([("file".to_owned(), "a".to_owned())]);
         let task = TaskId::new("my-source-2", 1);
         for (record, key, value) in [
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn old_and_foreign_records_are_understood_or_passed_over() {
+    fn parses_legacy_records_and_skips_unknown_ones() {
         let old = ConfigRecord::parse("target-state-a", Some(br#"{"state":"PAUSED"}"#)).unwrap();
         let expected =
             ConfigRecord::TargetState { name: "a".into(), state: Some(TargetState::Paused) };

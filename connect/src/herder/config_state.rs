@@ -1,4 +1,5 @@
-//! What the config topic says, record by record (Kafka's `ClusterConfigState`). No I/O, no opinion on what to do.
+//! The materialized state of the config topic (Kafka's `ClusterConfigState`). Contains no I/O or
+//! policy.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,7 +8,8 @@ use super::config_record::ConfigRecord;
 use super::names::{TargetState, TaskId};
 use crate::config::Config;
 
-/// The committed task configurations of a connector, with the connector configuration that they were made from.
+/// The committed task configurations of a connector, with the connector configuration that they
+/// were made from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Applied {
     pub connector: Arc<Config>,
@@ -20,13 +22,13 @@ pub struct ConnectorEntry {
     pub config: Arc<Config>,
     pub target: TargetState,
     pub applied: Option<Applied>,
-    /// A commit named tasks whose configurations were not there (half written, or compacted away): they are to be made
-    /// anew.
+    /// Whether a commit referenced missing task configs (partially written or compacted), which
+    /// must be regenerated.
     pub inconsistent: bool,
 }
 
 impl ConnectorEntry {
-    /// How many tasks are to run.
+    /// Returns the desired number of tasks.
     pub fn task_count(&self) -> u32 {
         let applied = self.applied.as_ref().filter(|_| self.target != TargetState::Stopped);
         applied.map_or(0, |applied| u32::try_from(applied.tasks.len()).unwrap_or(u32::MAX))
@@ -37,7 +39,7 @@ impl ConnectorEntry {
 #[derive(Clone, Debug, Default)]
 pub struct ConfigState {
     connectors: BTreeMap<String, ConnectorEntry>,
-    /// Task configurations whose commit has not come yet.
+    /// Uncommitted task configurations.
     deferred: BTreeMap<String, BTreeMap<u32, Config>>,
     /// A target state may be written before its connector.
     targets: BTreeMap<String, TargetState>,
@@ -52,14 +54,14 @@ impl ConfigState {
         self.connectors.get(name)
     }
 
-    /// All tasks that are to run.
+    /// Returns all desired tasks.
     pub fn tasks(&self) -> impl Iterator<Item = TaskId> {
         self.connectors
             .iter()
             .flat_map(|(name, entry)| (0..entry.task_count()).map(|task| TaskId::new(name, task)))
     }
 
-    /// Takes a record in, in the order of the topic. Restarts change no configuration.
+    /// Applies the next record in topic order. Restart records change nothing.
     pub fn apply(&mut self, record: ConfigRecord) {
         match record {
             ConfigRecord::Connector { name, config: Some(config) } => {
@@ -139,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn tasks_count_once_they_are_committed() {
+    fn task_configs_apply_on_commit() {
         let halfway = state(vec![connector("1"), task(0)]);
         assert_eq!(halfway.get("a").unwrap().applied, None);
         let done = state(vec![connector("1"), task(0), task(1), commit(1)]);
@@ -167,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn a_target_state_may_come_first_and_goes_with_its_connector() {
+    fn target_state_may_precede_connector_and_is_deleted_with_it() {
         let paused =
             ConfigRecord::TargetState { name: "a".into(), state: Some(TargetState::Paused) };
         let mut state = state(vec![paused, connector("1")]);
@@ -179,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_of_a_deleted_connector_does_no_harm() {
+    fn ignores_leftover_records_of_deleted_connector() {
         let gone = ConfigRecord::Connector { name: "a".into(), config: None };
         let state = state(vec![connector("1"), gone, task(0), commit(1)]);
         assert!(state.connectors().is_empty());

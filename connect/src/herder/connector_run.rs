@@ -1,5 +1,5 @@
-//! Runs one connector: starts it, lets it split its work, stops it. Its methods may block, so they run where that is
-//! allowed.
+//! Starts a connector, generates its task configs and stops it. Its methods may block, so they run
+//! on separate threads.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -26,11 +26,11 @@ const TASK_CLASS: &str = "task.class";
 pub struct ConnectorHandle {
     pub epoch: Epoch,
     pub stop: CancellationToken,
-    /// Asks the connector to split its work anew.
+    /// Asks the connector to regenerate its task configs.
     pub split: Arc<Notify>,
 }
 
-/// Starts a connector; what becomes of it is reported by events.
+/// Starts a connector, which reports its state through events.
 pub fn run_connector(
     shared: Arc<Shared>,
     events: mpsc::Sender<Message>,
@@ -79,13 +79,13 @@ struct Run {
     events: mpsc::Sender<Message>,
     name: String,
     epoch: Epoch,
-    /// As it is stored, with its references.
+    /// The stored configuration, with unresolved references.
     config: Arc<Config>,
     stop: CancellationToken,
     split: Arc<Notify>,
 }
 
-/// Requests that come while the work is being split count as one.
+/// Coalesces reconfiguration requests that arrive while task configs are being generated.
 #[derive(Debug)]
 struct Split(Arc<Notify>);
 
@@ -97,7 +97,7 @@ impl TaskRequest for Split {
 
 impl Run {
     async fn report(&self, event: Event) {
-        // Nobody listens any more only when the worker is gone.
+        // Sending fails only after the worker has shut down.
         let _ = self.events.send(Message::Event(event)).await;
     }
 
@@ -162,7 +162,7 @@ fn make(plugins: &Plugins, config: &Config) -> Result<AnyConnector, ConnectError
     }
 }
 
-/// As they are stored, with the references of `written`.
+/// Returns task configs in stored form, with the references from `written`.
 fn task_configs(
     connector: &mut AnyConnector,
     resolved: &Resolved,
@@ -184,7 +184,8 @@ fn task_configs(
     Ok(configs)
 }
 
-/// Runs a connector's method on a thread that may block. A connector that nobody waits for any more is stopped afterwards.
+/// Runs a connector method on a blocking thread. Stops the connector afterwards if the caller was
+/// cancelled.
 async fn on_thread<T: Send + 'static>(
     mut connector: AnyConnector,
     call: impl FnOnce(&mut AnyConnector) -> Result<T, ConnectError> + Send + 'static,
@@ -193,7 +194,7 @@ async fn on_thread<T: Send + 'static>(
     guarded(work, |(mut connector, _): (AnyConnector, T)| connector.connector_mut().stop()).await
 }
 
-/// As [`crate::detached::run`]. A panic is the connector's error, not the worker's.
+/// Like [`crate::detached::run`], but turns a panic into a connector error.
 async fn guarded<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, ConnectError> + Send + 'static,
     unclaimed: impl FnOnce(T) + Send + 'static,

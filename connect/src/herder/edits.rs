@@ -1,4 +1,4 @@
-//! Requests that change connectors: their configurations and target states, and the topics that are noted.
+//! Requests that change connector configurations, target states and tracked topics.
 //!
 //! Requests to restart connectors and tasks.
 
@@ -19,27 +19,27 @@ use super::validate::def_of;
 use crate::config::connector::NAME;
 use crate::config::{Config, ConfigProblem, secret};
 
-/// What writing a configuration did.
+/// The result of writing a configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Put {
-    /// There was no connector of that name before.
+    /// Whether the connector is new.
     pub created: bool,
-    /// Something was written: a configuration that is the same as before is not.
+    /// Whether anything was written. Unchanged configurations are skipped.
     pub changed: bool,
     pub info: ConnectorInfo,
 }
 
-/// Whether a connector may be there already.
+/// Whether an existing connector may be replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PutMode {
-    /// It must not: `POST /connectors`.
+    /// Create only: `POST /connectors`.
     Create,
-    /// It may: `PUT /connectors/{name}/config`.
+    /// Create or replace: `PUT /connectors/{name}/config`.
     CreateOrUpdate,
 }
 
 impl Herder {
-    /// Forgets the topics that a connector has used.
+    /// Resets a connector's set of active topics.
     ///
     /// # Errors
     /// When there is no such connector, or the worker does not allow it.
@@ -54,10 +54,12 @@ impl Herder {
         self.started()?.handle(Event::TopicsReset { name: name.to_owned() }).await
     }
 
-    /// Writes a connector's configuration and returns when this worker acts on it; it need not run yet.
+    /// Writes a connector's configuration and waits until this worker applies it. The connector may
+    /// not be running yet.
     ///
     /// # Errors
-    /// When the configuration does not work, the connector exists and must not, or it cannot be written.
+    /// If the configuration is invalid, the connector already exists in create mode, or the write
+    /// fails.
     pub async fn put_config(
         &self,
         name: &str,
@@ -75,7 +77,7 @@ impl Herder {
         self.put_alone(&started, name, config, mode, initial).await
     }
 
-    /// Has the leader write a configuration; `None` if this worker is the leader.
+    /// Forwards a configuration to the leader. Returns `None` if this worker is the leader.
     async fn put_on_leader(
         &self,
         started: &Started,
@@ -88,7 +90,8 @@ impl Herder {
             return Ok(None);
         }
         let (restored, old) = self.checked(started, name, config.clone(), mode).await?;
-        // Hidden secrets are sent as they came: the leader restores them. With the name, a signature holds for no other connector.
+        // The leader restores redacted secrets. Including the name binds the signature to this
+        // connector.
         let mut config = config.clone();
         config.insert(NAME.to_owned(), name.to_owned());
         let request = if mode == PutMode::Create || (old.is_none() && initial.is_some()) {
@@ -105,7 +108,8 @@ impl Herder {
         Ok(Some(Put { created: old.is_none(), changed, info: self.info(name)? }))
     }
 
-    /// Checks a new or changed configuration against its system. That may take long, so it comes before the lock on writing.
+    /// Validates a new or changed configuration against the external system. This may be slow, so
+    /// it precedes the write lock.
     async fn ask_system(
         &self,
         started: &Started,
@@ -121,7 +125,7 @@ impl Herder {
         }
     }
 
-    /// As [`Herder::put_config`], for a caller that holds the lock on writing.
+    /// Like [`Herder::put_config`], for a caller that holds the write lock.
     async fn put_alone(
         &self,
         started: &Started,
@@ -148,7 +152,7 @@ impl Herder {
         Ok(Put { created: old.is_none(), changed, info: self.info(name)? })
     }
 
-    /// A configuration as it is to be stored, and the connector as it is.
+    /// Returns the configuration to store and the existing connector.
     async fn checked(
         &self,
         started: &Started,
@@ -184,7 +188,8 @@ impl Herder {
         Ok((config, old))
     }
 
-    /// The problems of a configuration. Files that the connector has already may be anywhere.
+    /// Validates a configuration. Files that the connector already uses are exempt from path
+    /// checks.
     fn problems(&self, config: &Config, old: Option<&Config>) -> Vec<ConfigProblem> {
         let files = |config| files(&self.plugins, config);
         if old.is_some_and(|old| files(old) == files(config)) {
@@ -217,7 +222,7 @@ impl Herder {
         started.catch_up().await?;
         let old = self.entry(name)?.config;
         let mut body: std::collections::BTreeMap<_, _> = patch.iter().cloned().collect();
-        // With the name, a signature holds for no other connector.
+        // Including the name binds the signature to this connector.
         body.entry(NAME.to_owned()).or_default().get_or_insert_with(|| name.to_owned());
         let request = Request::new(Method::PATCH, connector_path(name, "/config"));
         if self.forwarded(request.with_body(&json!(body)).signed(!self.checks_live)).await? {
@@ -229,10 +234,10 @@ impl Herder {
         self.put_alone(&started, name, patched()?, PutMode::CreateOrUpdate, None).await
     }
 
-    /// Removes a connector. Its offsets stay, as in Kafka.
+    /// Deletes a connector. Its offsets are retained, as in Kafka.
     ///
     /// # Errors
-    /// When there is no such connector, or it cannot be written.
+    /// If the connector does not exist or the write fails.
     pub async fn delete(&self, name: &str) -> Result<(), HerderError> {
         if self.forwarded(Request::new(Method::DELETE, connector_path(name, ""))).await? {
             return Ok(());
@@ -249,7 +254,7 @@ impl Herder {
     /// Pauses, stops or starts a connector.
     ///
     /// # Errors
-    /// When there is no such connector, or it cannot be written.
+    /// If the connector does not exist or the write fails.
     pub async fn set_target(&self, name: &str, target: TargetState) -> Result<(), HerderError> {
         let verb = match target {
             TargetState::Started => "/resume",
@@ -267,7 +272,7 @@ impl Herder {
         let _no_task_configs = started.writing_tasks.lock().await;
         let mut records = Vec::new();
         if target == TargetState::Stopped {
-            // As in Kafka: a stopped connector has no tasks; they are made anew when it is resumed.
+            // As in Kafka, a stopped connector has no tasks. They are regenerated on resume.
             records.push(ConfigRecord::Commit { name: name.to_owned(), tasks: 0 });
         }
         records.push(ConfigRecord::TargetState { name: name.to_owned(), state: Some(target) });
@@ -292,10 +297,10 @@ impl Herder {
         self.set_target(name, TargetState::Stopped).await
     }
 
-    /// Restarts a connector, and its tasks where that is asked for (KIP-745).
+    /// Restarts a connector and optionally its tasks (KIP-745).
     ///
     /// # Errors
-    /// When there is no such connector, or it cannot be written.
+    /// If the connector does not exist or the write fails.
     pub async fn restart(
         &self,
         name: &str,

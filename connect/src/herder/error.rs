@@ -1,9 +1,9 @@
-//! Why the herder refuses a request.
+//! Herder errors.
 
 use crate::config::ConfigProblem;
 use crate::kafka::StoreError;
 
-/// Why a request to the herder failed.
+/// An error from a herder request.
 #[derive(Debug, thiserror::Error)]
 pub enum HerderError {
     /// The worker has not read its topics yet.
@@ -11,12 +11,12 @@ pub enum HerderError {
     Starting(String),
     #[error("{0}")]
     NotFound(String),
-    /// There is a connector of that name.
+    /// A connector with that name already exists.
     #[error("{0}")]
     Conflict(String),
     #[error("{0}")]
     BadRequest(String),
-    /// The worker's configuration does not allow it.
+    /// The worker's configuration forbids the request.
     #[error("{0}")]
     Forbidden(String),
     #[error("{}", invalid(.0))]
@@ -31,7 +31,7 @@ pub enum HerderError {
     Closed,
 }
 
-/// Kafka's sentence about a configuration that does not work.
+/// Formats Kafka's message for an invalid configuration.
 fn invalid(problems: &[ConfigProblem]) -> String {
     let mut text = format!(
         "Connector configuration is invalid and contains the following {} error(s):",

@@ -1,4 +1,4 @@
-//! Carries out what the herder's state machine commands. It decides nothing.
+//! Executes the commands of the herder's state machine.
 
 mod commands;
 mod writers;
@@ -23,21 +23,21 @@ use crate::plugins::PluginKind;
 use crate::runtime::progress::Progress;
 pub use crate::runtime::shared::Shared;
 
-/// Events that may wait for the executor; who sends more waits.
+/// Capacity of the event queue. Senders wait when it is full.
 pub const MAX_WAITING_EVENTS: usize = 1024;
 
-/// What the executor is sent.
+/// A message to the executor.
 #[derive(Debug)]
 pub enum Message {
     Event(Event),
-    /// Answered once everything that was sent before has been handled.
+    /// Acknowledged once all earlier messages have been handled.
     Barrier(oneshot::Sender<()>),
 }
 
-/// What the group has assigned to the worker, and the answer once the machine has it.
+/// A new assignment and a channel to acknowledge it.
 pub(crate) type NewShare = (Share, oneshot::Sender<()>);
 
-/// The running tasks' progress, for those who wait for the end.
+/// Progress of running tasks, used to wait for completion.
 pub type ProgressMap = Arc<Mutex<HashMap<TaskId, Arc<Progress>>>>;
 
 #[derive(Debug)]
@@ -52,7 +52,7 @@ struct TaskHandle {
 pub struct Executor {
     pub shared: Arc<Shared>,
     pub machine: Arc<Mutex<Machine>>,
-    /// Counts the events that were handled, for those who wait for a change.
+    /// Count of handled events, used to watch for changes.
     pub changes: watch::Sender<u64>,
     pub progress: ProgressMap,
     pub events: mpsc::Sender<Message>,
@@ -60,11 +60,11 @@ pub struct Executor {
     pub status_topic: Str,
     connectors: HashMap<String, ConnectorHandle>,
     tasks: HashMap<TaskId, TaskHandle>,
-    /// Of tasks that have ended: cancelling one calls off the restart that may be waiting.
+    /// Tokens that cancel the pending restarts of finished tasks.
     restarts: HashMap<TaskId, CancellationToken>,
     configs: Arc<ConfigOutbox>,
     statuses: Arc<StatusOutbox>,
-    /// The worker that this executor is part of; without one it writes the config topic itself.
+    /// The owning worker. Without one, the executor writes the config topic directly.
     worker: Option<Arc<Started>>,
     /// Closed when there is no worker.
     shares: mpsc::Receiver<NewShare>,
@@ -98,7 +98,7 @@ impl Executor {
         }
     }
 
-    /// The executor of a worker. Without a status topic, statuses are only in the machine.
+    /// Creates a worker's executor. Without a status topic, statuses are kept only in memory.
     pub(crate) fn of(
         worker: &Arc<Started>,
         changes: watch::Sender<u64>,
@@ -117,7 +117,8 @@ impl Executor {
         Executor { worker: Some(Arc::clone(worker)), shares, ..executor }
     }
 
-    /// Runs until the worker is closed: after [`Event::Closing`], when everything has stopped and its status is written.
+    /// Runs until the worker is closed: after [`Event::Closing`], when everything has stopped and
+    /// its status is written.
     pub async fn run(mut self, mut messages: mpsc::Receiver<Message>) {
         let config_writer = tokio::spawn(write_configs(
             Arc::clone(&self.configs),
@@ -143,7 +144,7 @@ impl Executor {
 
     async fn serve(&mut self, messages: &mut mpsc::Receiver<Message>) {
         while !self.machine.lock().is_closed() {
-            // Who has asked for an answer may have gone.
+            // The requester may have been dropped.
             tokio::select! {
                 Some((share, done)) = self.shares.recv() => {
                     self.assign(share);
@@ -179,7 +180,7 @@ impl Executor {
         self.changes.send_modify(|changes| *changes += 1);
     }
 
-    /// After a commit the leader fences all tasks of an exactly-once source, also those whose configurations are the same.
+    /// After a commit, the leader fences all tasks of an exactly-once source, even unchanged ones.
     fn fenced_after(&self, event: &Event) -> Vec<(TaskId, CancellationToken)> {
         let Event::Config(ConfigRecord::Commit { name, .. }) = event else { return Vec::new() };
         let is_source = || {

@@ -1,6 +1,6 @@
-//! Which files a connector may name that somebody makes over REST: those in the worker's folder for files.
+//! Confines the files of connectors created over REST to the worker's file directory.
 //!
-//! Only the text of a path is looked at. Links in the folder lead where whoever made them wants.
+//! The check is lexical. Symlinks in the directory may point anywhere.
 
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use crate::config::connector::CONNECTOR_CLASS;
 use crate::config::{Config, ConfigProblem};
 use crate::plugins::Plugins;
 
-/// The worker's folder for files, under each path that it is known by.
+/// All known paths of the worker's file directory.
 #[derive(Clone, Debug)]
 pub(crate) struct FilesDir(Arc<[PathBuf]>);
 
@@ -21,7 +21,7 @@ impl FilesDir {
     }
 
     fn holds(&self, path: &str) -> bool {
-        // What a reference stands for may change after it was looked at.
+        // A reference's value could change after the check.
         if crate::providers::has_reference(path) {
             return false;
         }
@@ -30,7 +30,7 @@ impl FilesDir {
         !leaves && (path.is_relative() || self.0.iter().any(|dir| path.starts_with(dir)))
     }
 
-    /// The keys of a configuration that name files outside the folder.
+    /// Reports keys that name files outside the directory.
     pub(crate) fn problems(&self, plugins: &Plugins, config: &Config) -> Vec<ConfigProblem> {
         let outside = files(plugins, config).into_iter().filter(|(_, path)| !self.holds(path));
         outside
@@ -47,7 +47,8 @@ impl FilesDir {
 }
 
 impl Herder {
-    /// Refuses task configurations with files that are neither in the folder nor those of their connector.
+    /// Rejects task configs with files that are neither in the directory nor in the connector's
+    /// config.
     pub(crate) async fn check_task_files(
         &self,
         name: &str,
@@ -83,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_paths_in_the_folder_pass() {
+    fn accepts_only_paths_inside_directory() {
         let dir = tempfile::tempdir().unwrap();
         let (real, link) = (dir.path().join("real"), dir.path().join("link"));
         std::fs::create_dir(&real).unwrap();

@@ -1,4 +1,4 @@
-//! Whether a connector has nothing left to do at present: what `vltava up --once` waits for.
+//! Detects when a connector is idle, which `vltava up --once` waits for.
 
 use std::time::Duration;
 
@@ -16,11 +16,11 @@ use crate::plugins::PluginKind;
 use crate::runtime::sink_task::group_id;
 use crate::runtime::subscription;
 
-/// How long another worker may take to say how far a task has come.
+/// Timeout for querying task progress on another worker.
 const PROGRESS_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Started {
-    /// What a source task on this worker has left to do.
+    /// Describes the remaining work of a local source task.
     pub(crate) fn busy(&self, id: &TaskId) -> Option<String> {
         let progress = self.progress.lock().get(id).cloned();
         let Some(progress) = progress else { return Some("it is starting".to_owned()) };
@@ -28,7 +28,7 @@ impl Started {
         Some(self.machine.lock().note(id).map_or(busy, str::to_owned))
     }
 
-    /// What a source task on another worker has left to do.
+    /// Describes the remaining work of a source task on another worker.
     async fn busy_on(&self, worker: &str, id: &TaskId) -> Option<String> {
         let path = connector_path(&id.connector, &format!("/tasks/{}/progress", id.task));
         let (url, request) = (format!("http://{worker}"), Request::new(Method::GET, path));
@@ -48,11 +48,10 @@ impl Started {
 }
 
 impl Herder {
-    /// Whether a connector is through with everything that there is. The answer is of this moment: records that come
-    /// later are not in it.
+    /// Returns whether a connector has processed all currently available data.
     ///
     /// # Errors
-    /// When there is no such connector, or Kafka cannot be asked.
+    /// If the connector does not exist or the Kafka request fails.
     pub async fn idle(&self, name: &str) -> Result<Idle, HerderError> {
         let entry = self.entry(name)?;
         let status = match self.status(name) {

@@ -1,4 +1,4 @@
-//! What the herder reports about connectors, in the JSON shapes of Kafka's REST API.
+//! Connector information in the JSON format of Kafka's REST API.
 
 use serde::Serialize;
 
@@ -48,7 +48,7 @@ pub struct ConnectorStatus {
 }
 
 impl ConnectorStatus {
-    /// Whether the connector and all its tasks (at least one) run.
+    /// Returns whether the connector and all its tasks (at least one) are running.
     pub fn is_running(&self) -> bool {
         let running = State::Running.name();
         self.connector.state == running
@@ -56,7 +56,7 @@ impl ConnectorStatus {
             && self.tasks.iter().all(|task| task.state == running)
     }
 
-    /// The first trace of what has failed.
+    /// Returns the first failure trace.
     pub fn failure(&self) -> Option<&str> {
         let failed = State::Failed.name();
         if self.connector.state == failed {
@@ -85,7 +85,7 @@ impl From<&Status> for ConnectorState {
     }
 }
 
-/// A task's state; `message` (not in Kafka) says what a task that runs waits for.
+/// A task's state. `message` is an extension that describes what a running task is waiting for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(into = "StateJson")]
 pub struct TaskState {
@@ -108,7 +108,7 @@ impl TaskState {
     }
 }
 
-/// The state of a connector or task as REST shows it: with the version of the connector's plugin.
+/// The REST representation of a connector or task state, including the plugin version.
 #[derive(Serialize)]
 struct StateJson {
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -134,13 +134,13 @@ impl From<TaskState> for StateJson {
     }
 }
 
-/// How far a connector has come.
+/// A connector's progress.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Idle {
-    /// A source: at the end of what there is, all of it acknowledged and its offsets committed. A sink: everything in
-    /// its topics is written, flushed and committed.
+    /// All available data is processed: acknowledged and committed for a source, or flushed and
+    /// committed for a sink.
     Idle,
-    /// Not yet, and why.
+    /// Work remains, with a description.
     Busy(String),
     /// The connector or a task is FAILED; this is its trace.
     Failed(String),
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn status_has_kafkas_shape() {
+    fn status_json_matches_kafka() {
         let running = status(State::Running, None);
         let failed = status(State::Failed, Some("broken"));
         let info = ConnectorStatus {

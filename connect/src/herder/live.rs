@@ -1,4 +1,4 @@
-//! Checks a configuration against the system that its connector is for.
+//! Validates configurations against the connector's external system.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -10,18 +10,18 @@ use crate::config::connector::CONNECTOR_CLASS;
 use crate::config::secret::HIDDEN;
 use crate::config::{Config, ConfigInfos, ConfigProblem};
 
-/// Most checks at a time. One that is over its time still has its thread, and counts until it ends.
+/// Maximum concurrent checks. A timed-out check counts until its thread exits.
 pub(crate) const MAX_LIVE_CHECKS: usize = 16;
 
 impl Herder {
-    /// As [`Herder::validate`]; a configuration without problems is then checked against the system that it is for.
+    /// Like [`Herder::validate`], then checks a valid configuration against the external system.
     ///
     /// # Errors
     /// When this takes longer than the worker's `connector.validation.timeout.ms`.
     pub async fn validate_live(&self, config: Config) -> Result<ConfigInfos, HerderError> {
         self.apart(move |herder| {
             let mut infos = herder.validate(&config);
-            // What was read over REST has no passwords to log in with.
+            // A redacted configuration has no credentials to authenticate with.
             if infos.error_count == 0 && !config.values().any(|value| value == HIDDEN) {
                 herder.live_problems(&config).into_iter().for_each(|problem| infos.refuse(problem));
             }
@@ -30,8 +30,8 @@ impl Herder {
         .await
     }
 
-    /// Refuses a configuration that a person sends over REST, unless the system that it is for takes it. What a YAML file declares
-    /// is not refused: its database may come later, and the connector tries again.
+    /// Rejects a REST configuration that fails live validation. YAML-declared connectors skip this,
+    /// since they retry until their database is up.
     pub(super) async fn check_live(&self, config: Config) -> Result<(), HerderError> {
         if !self.checks_live || config.keys().any(|key| key.starts_with(OPERATORS_PREFIX)) {
             return Ok(());
@@ -57,7 +57,7 @@ impl Herder {
         problems.into_iter().map(hide).collect()
     }
 
-    /// Runs a check on a thread that may block, within the time limit.
+    /// Runs a check on a blocking thread, with a timeout.
     pub(super) async fn apart<T: Send + 'static>(
         &self,
         check: impl FnOnce(&Herder) -> T + Send + 'static,

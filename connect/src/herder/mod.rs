@@ -1,4 +1,4 @@
-//! The herder: which connectors and tasks there are, and what they are doing.
+//! The herder, which manages connectors and tasks.
 //!
 //! ```text
 //!   REST, up ──▶ edits ────records──▶ config topic ──▶ machine ──commands──▶ executor ──▶ connectors, tasks
@@ -6,15 +6,16 @@
 //!                                                         └──────────── events ◀─────────────┘
 //! ```
 //!
-//! * [`machine`]: all decisions, without I/O; [`config_state`] is what the config topic says.
+//! * [`machine`]: all decisions, without I/O. [`config_state`] materializes the config topic.
 //! * [`config_record`], [`status_record`]: the formats of the config and the status topic.
-//! * [`executor`], [`connector_run`]: carry out what the machine commands.
+//! * [`executor`], [`connector_run`]: execute the machine's commands.
 //! * [`service`]: read requests; [`edits`], [`offsets`]: write requests; [`idle`]: idle detection.
 //! * `cluster`: the leader, and requests that are forwarded to it.
-//! * [`validate`]: whether a configuration works; `live`: whether its system takes it; `files`: which files it may name.
+//! * [`validate`]: static validation. `live`: validation against the external system. `files`: path
+//!   restrictions.
 //!
-//! Invariant: a request changes nothing but the topics. What it wrote acts when it is read back, like everything that
-//! another worker wrote.
+//! Invariant: requests only write to the topics. Writes take effect when read back, like those of
+//! any other worker.
 
 pub(crate) mod cluster;
 pub mod config_record;

@@ -1,20 +1,20 @@
-//! The small words of the herder: task ids and states.
+//! Task IDs and states.
 
 pub use connect_group::TaskId;
 
-/// What a person wants of a connector.
+/// The desired state of a connector.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum TargetState {
     #[default]
     Started,
-    /// Tasks stay and do nothing.
+    /// Tasks exist but are idle.
     Paused,
     /// Tasks are gone; offsets may be edited.
     Stopped,
 }
 
 impl TargetState {
-    /// The word in the config topic.
+    /// Returns the name used in the config topic.
     pub fn name(self) -> &'static str {
         match self {
             TargetState::Started => "STARTED",
@@ -29,12 +29,12 @@ impl TargetState {
             .find(|state| state.name() == word)
     }
 
-    /// The word for `initial_state` of a request.
+    /// Returns the name used in a request's `initial_state`.
     pub(super) fn initial_name(self) -> &'static str {
         if self == TargetState::Started { "RUNNING" } else { self.name() }
     }
 
-    /// Reads `initial_state` of a request: `RUNNING`, `PAUSED` or `STOPPED`, in any case.
+    /// Parses `initial_state`: `RUNNING`, `PAUSED` or `STOPPED`, ignoring case.
     pub fn parse_initial(word: &str) -> Option<TargetState> {
         match word.to_ascii_uppercase().as_str() {
             "RUNNING" => Some(TargetState::Started),
@@ -45,7 +45,7 @@ impl TargetState {
     }
 }
 
-/// What a connector or task is doing (Kafka's `AbstractStatus.State`).
+/// The state of a connector or task (Kafka's `AbstractStatus.State`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {
     Unassigned,

@@ -1,9 +1,10 @@
-//! A connector's offsets, shown and edited (KIP-875).
+//! Reading and altering connector offsets (KIP-875).
 //!
-//! A source's are in the offset topic: `{"partition":{"filename":"a"},"offset":{"position":3}}`. A sink's are those of
-//! its consumer group: `{"partition":{"kafka_topic":"t","kafka_partition":0},"offset":{"kafka_offset":5}}`.
+//! A source's are in the offset topic: `{"partition":{"filename":"a"},"offset":{"position":3}}`. A
+//! sink's are those of its consumer group:
+//! `{"partition":{"kafka_topic":"t","kafka_partition":0},"offset":{"kafka_offset":5}}`.
 //!
-//! Whether a connector has stopped, so that its offsets may be changed.
+//! Checks that a connector has stopped before its offsets are changed.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -58,8 +59,8 @@ async fn delete_group(started: &Started, name: &str) -> Result<(), HerderError> 
     }
 }
 
-/// Commits offsets for a sink's group. Kafka deletes the offset of a partition that is reset, whose consumer then begins at the
-/// partition's start; here that start is committed.
+/// Commits offsets for a sink's group. A reset commits the partition's start offset, whereas Kafka
+/// deletes the offset.
 async fn alter_group(
     started: &Started,
     name: &str,
@@ -84,7 +85,7 @@ fn sink_offset(one: &ConnectorOffset) -> Result<(TopicPartition, Option<i64>), H
     let topic = one.partition.get(TOPIC).and_then(Json::as_str).ok_or_else(|| {
         wrong("The partition for a sink connector offset must contain the key 'kafka_topic'")
     })?;
-    // Kafka takes numbers written as text, too.
+    // Kafka also accepts numeric strings.
     let number = |json: &Json| match json {
         Json::String(text) => text.parse().ok(),
         other => other.as_i64(),
@@ -118,10 +119,10 @@ fn object(json: Json) -> OffsetMap {
 }
 
 impl Herder {
-    /// The committed offsets of a connector.
+    /// Returns a connector's committed offsets.
     ///
     /// # Errors
-    /// When there is no such connector, or Kafka cannot be asked.
+    /// If the connector does not exist or the Kafka request fails.
     pub async fn offsets(&self, name: &str) -> Result<Vec<ConnectorOffset>, HerderError> {
         let started = self.started()?;
         let entry = self.entry(name)?;
@@ -144,10 +145,10 @@ impl Herder {
         Ok(offsets.collect())
     }
 
-    /// Sets offsets, or forgets those that are `None`. The connector must be STOPPED.
+    /// Sets offsets, deleting those that are `None`. The connector must be STOPPED.
     ///
     /// # Errors
-    /// When it is not, when an offset is none of this connector's, or when they cannot be written.
+    /// If the connector is not stopped, an offset is invalid for it, or the write fails.
     pub async fn alter_offsets(
         &self,
         name: &str,
@@ -160,7 +161,7 @@ impl Herder {
         self.change_offsets(name, Some(offsets)).await
     }
 
-    /// Forgets all offsets. The connector must be STOPPED.
+    /// Resets all offsets. The connector must be STOPPED.
     ///
     /// # Errors
     /// As [`Herder::alter_offsets`].
@@ -171,7 +172,7 @@ impl Herder {
         self.change_offsets(name, None).await
     }
 
-    /// Writes `offsets` as the leader; without any, forgets all.
+    /// Writes `offsets` as the leader. `None` resets all offsets.
     async fn change_offsets(
         &self,
         name: &str,
@@ -190,7 +191,7 @@ impl Herder {
                 self.check_still_stopped(name, &started).await?;
                 return delete_group(&started, name).await;
             }
-            // Only now: a task commits for the last time while it stops.
+            // Read the offsets only now, since tasks commit once more while stopping.
             None => {
                 let all = self.offsets(name).await?.into_iter();
                 all.map(|one| ConnectorOffset { offset: None, ..one }).collect()
@@ -221,7 +222,8 @@ impl Herder {
         }
     }
 
-    /// The configuration of a connector whose target is STOPPED, once everything of it has stopped.
+    /// Waits until a connector with target STOPPED has fully stopped, and returns its
+    /// configuration.
     pub(super) async fn stopped_config(
         &self,
         name: &str,
@@ -237,7 +239,8 @@ impl Herder {
         Ok(entry.config)
     }
 
-    /// Statuses do not show a task that is starting on another worker. The group does: that worker has it until it has stopped it.
+    /// Also checks the group assignment, since statuses do not show tasks starting on another
+    /// worker.
     async fn wait_until_stopped(&self, name: &str, started: &Started) -> Result<(), HerderError> {
         let (mut changes, mut roles) = (self.changes(), started.role.subscribe());
         let is_stopped = || {
@@ -261,7 +264,8 @@ impl Herder {
         }
     }
 
-    /// Comes last before offsets are written: during the waits, another leader may have resumed the connector.
+    /// The final check before writing offsets. Another leader may have resumed the connector
+    /// meanwhile.
     pub(super) async fn check_still_stopped(
         &self,
         name: &str,
@@ -272,7 +276,7 @@ impl Herder {
     }
 }
 
-/// Whether the commit of no tasks is still to come. Only after it are the last tasks fenced.
+/// Returns whether the zero-task commit is pending. The last tasks are fenced only after it.
 fn awaits_commit(machine: &Machine, name: &str) -> bool {
     let applied = machine.config().get(name).and_then(|entry| entry.applied.as_ref());
     machine.is_replayed() && applied.is_some_and(|applied| !applied.tasks.is_empty())

@@ -1,11 +1,11 @@
-//! Values on their way out, the last one of each key: a queue that is never longer than there are keys.
+//! A write queue that keeps only the latest value per key.
 
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-/// What is to be written. Putting never waits.
+/// Pending writes. Enqueuing never blocks.
 #[derive(Debug)]
 pub struct Outbox<K, V> {
     pending: Mutex<Pending<K, V>>,
@@ -25,7 +25,7 @@ impl<K: Ord + Clone, V> Outbox<K, V> {
         Outbox { pending: Mutex::new(pending), wake: Notify::new() }
     }
 
-    /// Puts a value in; one of the same key that was not taken yet is replaced.
+    /// Enqueues a value, replacing any pending value for the same key.
     pub fn put(&self, key: K, value: V) {
         let mut pending = self.pending.lock();
         let number = pending.next;
@@ -34,13 +34,14 @@ impl<K: Ord + Clone, V> Outbox<K, V> {
         self.wake.notify_one();
     }
 
-    /// Nothing more will be put in.
+    /// Signals that no more values will be enqueued.
     pub fn close(&self) {
         self.pending.lock().closed = true;
         self.wake.notify_one();
     }
 
-    /// Everything that is in, in the order in which it was put; none once the box is closed and empty. For one taker.
+    /// Takes all pending values in insertion order. Returns `None` once closed and empty. Supports
+    /// a single consumer.
     pub async fn take(&self) -> Option<Vec<(K, V)>> {
         loop {
             {

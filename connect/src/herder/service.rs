@@ -1,4 +1,4 @@
-//! A handle to the herder, by which REST and `up` read what it knows.
+//! The herder handle used by REST and `up`.
 
 use std::sync::Arc;
 
@@ -30,12 +30,12 @@ pub(crate) struct Started {
     pub events: mpsc::Sender<Message>,
     pub shares: mpsc::Sender<NewShare>,
     pub config_log: TopicLog,
-    /// The same log, for what only the leader may write.
+    /// The same log, for leader-only writes.
     pub leaders_log: TopicLog,
     pub status_log: Option<TopicLog>,
-    /// One request at a time changes configurations: what it checked must still hold when it writes.
+    /// Serializes config changes, so that a request's checks still hold when it writes.
     pub writing: tokio::sync::Mutex<()>,
-    /// The task configurations of one connector and their commit must not be mixed with another set of them.
+    /// Prevents sets of task configs and their commits from interleaving.
     pub writing_tasks: tokio::sync::Mutex<()>,
     pub role: watch::Sender<Role>,
     pub peers: Peers,
@@ -45,7 +45,7 @@ pub(crate) struct Started {
     pub cluster_id: String,
 }
 
-/// What a worker is doing before it has started: nothing yet, or what the last attempt failed with.
+/// A worker's startup state, including the last startup error.
 #[derive(Clone, Debug)]
 pub(crate) enum Phase {
     Starting(String),
@@ -53,19 +53,19 @@ pub(crate) enum Phase {
     Closed,
 }
 
-/// A handle to a worker's herder. Clones are the same herder.
+/// A cloneable handle to a worker's herder.
 #[derive(Clone, Debug)]
 pub struct Herder {
     pub(crate) phase: watch::Receiver<Phase>,
     pub(crate) changes: watch::Receiver<u64>,
     pub(crate) plugins: Plugins,
     pub(crate) settings: crate::config::WorkerSettings,
-    /// Where the files of connectors must be that are made through this handle; none: anywhere.
+    /// Confines the files of connectors created through this handle. `None` is unrestricted.
     pub(crate) files: Option<FilesDir>,
-    /// Whether configurations that are written through this handle are checked against their systems first.
+    /// Whether writes through this handle run live validation first.
     pub(crate) checks_live: bool,
     pub(crate) live_checks: Arc<tokio::sync::Semaphore>,
-    /// How often requests through this handle may be passed on to another worker.
+    /// The forwarding limit for requests through this handle.
     pub(crate) forward: Forward,
 }
 
@@ -81,7 +81,7 @@ impl Herder {
     /// Waits until the worker has read its topics and takes requests.
     ///
     /// # Errors
-    /// When the worker is shut down before.
+    /// If the worker shuts down first.
     pub async fn ready(&self) -> Result<(), HerderError> {
         let mut phase = self.phase.clone();
         let done = phase.wait_for(|phase| matches!(phase, Phase::Started(_) | Phase::Closed)).await;
@@ -89,17 +89,18 @@ impl Herder {
         self.started().map(|_| ())
     }
 
-    /// Has the leader carry out a request. False if this worker is the leader, and has to do it itself.
+    /// Forwards a request to the leader. Returns `false` if this worker is the leader and must
+    /// handle it.
     pub(super) async fn forwarded(&self, request: Request) -> Result<bool, HerderError> {
         self.started()?.forward_to_leader(&request, self.forward).await
     }
 
-    /// Counts everything that happens to connectors and tasks: wait for a change, then look again.
+    /// Returns a counter that changes with every connector or task event.
     pub fn changes(&self) -> watch::Receiver<u64> {
         self.changes.clone()
     }
 
-    /// The plugins of this worker.
+    /// Returns this worker's plugins.
     pub fn plugins(&self) -> &Plugins {
         &self.plugins
     }
@@ -108,7 +109,7 @@ impl Herder {
         &self.settings
     }
 
-    /// The id of the Kafka cluster.
+    /// Returns the Kafka cluster ID.
     ///
     /// # Errors
     /// When the worker has not started.
@@ -116,7 +117,7 @@ impl Herder {
         Ok(self.started()?.cluster_id.clone())
     }
 
-    /// Checks a configuration; nothing is written. Answers before the worker has started, too.
+    /// Validates a configuration without writing it. Works before the worker has started.
     pub fn validate(&self, config: &Config) -> ConfigInfos {
         let stored =
             config.get(crate::config::connector::NAME).and_then(|name| self.entry(name).ok());
@@ -127,12 +128,12 @@ impl Herder {
         infos
     }
 
-    /// The problems of a configuration, with the key that each belongs to.
+    /// Returns a configuration's problems with their keys.
     pub fn check(&self, config: &Config) -> Vec<ConfigProblem> {
         self.validate(config).problems()
     }
 
-    /// The keys of a configuration that nothing reads, as misspelt ones. Kafka lets them pass.
+    /// Returns unrecognized, possibly misspelled keys. Kafka ignores them.
     pub fn unknown_keys(&self, config: &Config) -> Vec<String> {
         unknown_keys(&self.plugins, config)
     }
@@ -145,7 +146,7 @@ impl Herder {
         Ok(metrics::render(&started.machine.lock(), &started.skipped, of_tasks))
     }
 
-    /// The names of all connectors.
+    /// Returns all connector names.
     ///
     /// # Errors
     /// When the worker has not started.
@@ -167,7 +168,7 @@ impl Herder {
         })
     }
 
-    /// What the connector was last asked to do.
+    /// Returns a connector's target state.
     ///
     /// # Errors
     /// When there is no such connector.
@@ -175,7 +176,7 @@ impl Herder {
         Ok(self.entry(name)?.target)
     }
 
-    /// The configuration of each task.
+    /// Returns each task's configuration.
     ///
     /// # Errors
     /// When there is no such connector.
@@ -190,7 +191,7 @@ impl Herder {
     }
 
     /// # Errors
-    /// When there is no such connector, or nothing is known of it yet.
+    /// If the connector does not exist or has no status yet.
     pub fn status(&self, name: &str) -> Result<ConnectorStatus, HerderError> {
         let started = self.started()?;
         let machine = started.machine.lock();
@@ -218,10 +219,10 @@ impl Herder {
         Ok(TaskState::new(id.task, status, machine.note(id)))
     }
 
-    /// The topics that a connector has used.
+    /// Returns the topics that a connector has used.
     ///
     /// # Errors
-    /// When there is no such connector, or the worker does not keep track.
+    /// If the connector does not exist or topic tracking is disabled.
     pub fn topics(&self, name: &str) -> Result<Vec<String>, HerderError> {
         if !self.settings.topic_tracking {
             return Err(HerderError::Forbidden("Topic tracking is disabled.".to_owned()));

@@ -11,7 +11,7 @@ use serde_json::{Value as Json, json};
 use super::names::{State, TaskId};
 pub use crate::runtime::event::TopicUse;
 
-/// Whose status a record holds.
+/// The connector or task that a status belongs to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StatusKey {
     Connector(String),
@@ -50,7 +50,7 @@ const TOPIC: &str = "status-topic-";
 const TOPIC_CONNECTOR: &str = ":connector-";
 
 impl StatusRecord {
-    /// Reads a record; `None` when it is not in Kafka's format, which loses nothing but a status.
+    /// Parses a record. Returns `None` if it is malformed, which only loses a status.
     pub fn parse(key: &str, value: Option<&[u8]>) -> Option<StatusRecord> {
         let json: Option<Json> = match value {
             None => None,
@@ -88,7 +88,7 @@ impl StatusRecord {
         Some(StatusRecord::Status { key, status })
     }
 
-    /// The record's key and value.
+    /// Encodes the record's key and value.
     pub fn encode(&self) -> (String, Option<String>) {
         match self {
             StatusRecord::Status { key, status } => {
@@ -131,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn records_are_kafkas_and_read_back() {
+    fn records_match_kafka_and_round_trip() {
         let status = Status {
             state: State::Failed,
             trace: Some("it broke".into()),

@@ -1,4 +1,4 @@
-//! Turns what tasks report into events of the herder's machine.
+//! Converts task events into state machine events.
 
 use futures_util::future::BoxFuture;
 use tokio::sync::mpsc;
@@ -10,7 +10,7 @@ use crate::runtime::event::{TaskEvent, TaskListener};
 impl TaskListener for mpsc::Sender<Message> {
     fn report(&self, event: TaskEvent) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            // Nobody listens any more only when the worker is gone, and then nobody needs to know.
+            // Sending fails only after the worker has shut down.
             let _ = self.send(event.into()).await;
         })
     }

@@ -1,4 +1,4 @@
-//! Checks a connector's configuration: the keys that every connector has, the connector's own, its converters and transformations.
+//! Validates a connector's common, plugin, converter and transformation keys.
 
 use crate::config::connector::{CONNECTOR_CLASS, source_def};
 use crate::config::{Config, ConfigDef, ConfigInfos, ConfigProblem, WorkerSettings};
@@ -8,13 +8,13 @@ pub use crate::runtime::keys::full_def;
 use crate::runtime::{exactly_once, overrides, source_offsets, subscription};
 use crate::transforms::{self, Chain};
 
-/// The definition that belongs to a configuration, when its class is known.
+/// Returns the definition for a configuration, if its class is known.
 pub fn def_of(plugins: &Plugins, config: &Config) -> Option<ConfigDef> {
     let (_, connector) = plugins.connector(config.get(CONNECTOR_CLASS)?.trim())?;
     Some(full_def(connector.kind(), connector.connector()).extend(transforms::def(plugins, config)))
 }
 
-/// Checks a configuration. One without a known class has that as its only error.
+/// Validates a configuration. An unknown class is reported as the only error.
 pub fn validate(plugins: &Plugins, settings: &WorkerSettings, config: &Config) -> ConfigInfos {
     validate_change(plugins, settings, config, None)
 }
@@ -83,7 +83,7 @@ fn problems(
     problems
 }
 
-/// A class that is missing is reported by the definition; one that is not known is reported here.
+/// Reports an unknown class. The definition reports a missing one.
 fn unknown_class(plugins: &Plugins, config: &Config) -> Option<ConfigProblem> {
     let class = config.get(CONNECTOR_CLASS)?;
     if let Some(message) = plugins.how_to_get(class.trim()) {
@@ -105,7 +105,7 @@ fn unknown_class(plugins: &Plugins, config: &Config) -> Option<ConfigProblem> {
     })
 }
 
-/// How the key begins by which the operator marks its connectors.
+/// Prefix of the key that marks operator-managed connectors.
 pub(super) const OPERATORS_PREFIX: &str = "vltava.dev/";
 
 /// Prefixes of keys that belong to something other than the connector itself.
@@ -120,7 +120,7 @@ const PREFIXES: [&str; 8] = [
     OPERATORS_PREFIX,
 ];
 
-/// The keys that nobody reads: probably misspelt. Kafka lets them pass, so this is no error of [`validate`].
+/// Returns unrecognized, possibly misspelled keys. Kafka ignores them, so [`validate`] does too.
 pub fn unknown_keys(plugins: &Plugins, config: &Config) -> Vec<String> {
     let Some(def) = def_of(plugins, config) else { return Vec::new() };
     config

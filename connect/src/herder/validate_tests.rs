@@ -33,7 +33,7 @@ fn a_good_configuration_has_no_problems() {
 }
 
 #[test]
-fn references_that_nothing_would_replace_are_refused() {
+fn rejects_unresolvable_references() {
     for value in ["${env:FILE}", "a-${secrets:files:name}.txt"] {
         let problems = sink_with(&[("file", value)]);
         assert_eq!(problems[0].0, "file", "{problems:?}");
@@ -65,7 +65,7 @@ fn each_problem_names_its_key() {
 }
 
 #[test]
-fn a_class_that_is_missing_or_unknown_is_told() {
+fn reports_missing_or_unknown_class() {
     assert_eq!(check(&[("name", "a")])[0].0, "connector.class");
     let problems = check(&[("name", "a"), ("connector.class", "Jdbc")]);
     assert_eq!(problems.len(), 1);
@@ -74,7 +74,7 @@ fn a_class_that_is_missing_or_unknown_is_told() {
 }
 
 #[test]
-fn a_class_of_another_build_is_refused_with_the_command_that_adds_it() {
+fn class_of_disabled_feature_reports_build_command() {
     let mut plugins = Plugins::builtin();
     plugins.add_missing("io.example.JdbcSinkConnector", "jdbc");
     plugins.add_missing("io.example.AvroConverter", "avro");
@@ -118,7 +118,7 @@ fn misspelt_keys_are_found() {
 }
 
 #[test]
-fn a_class_with_a_blank_after_it_has_its_definition() {
+fn resolves_class_with_trailing_space() {
     let config = config(&[(CONNECTOR_CLASS, "FileStreamSink ")]);
     assert!(def_of(&Plugins::builtin(), &config).unwrap().key("file").is_some());
 }

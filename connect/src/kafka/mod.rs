@@ -1,4 +1,4 @@
-//! What a worker keeps in Kafka: its three internal topics, in Kafka Connect's own formats.
+//! A worker's three internal topics, in Kafka Connect's formats.
 
 pub mod offset_store;
 pub mod topic_log;

@@ -1,7 +1,7 @@
-//! Source offsets in the worker's offset topic, or in a connector's own.
+//! Stores source offsets in the worker's offset topic or a per-connector topic.
 //!
-//! A connector's own topic has the worker's as its fall-back: for partitions that it lacks, the worker's offsets count, and the
-//! worker's topic gets a copy of each offset. So a connector can begin and cease to have a topic of its own.
+//! A per-connector topic falls back to the worker's topic for missing partitions, and mirrors every
+//! offset to it. Connectors can therefore switch to and from a dedicated topic.
 
 mod format;
 mod mirror;
@@ -19,10 +19,10 @@ use super::topic_log::{LeasedProducer, LogRecord, Reader, Save, StoreError, Topi
 use super::topics::TopicSpec;
 use crate::api::{OffsetMap, OffsetReader, canonical};
 
-/// The offsets of one connector: by the canonical form of the partition, the partition and its offset.
+/// A connector's partitions and offsets, keyed by canonical partition.
 type Offsets = BTreeMap<String, (OffsetMap, OffsetMap)>;
 
-/// A partition with its new offset; none to forget the partition.
+/// A partition and its new offset. `None` deletes the offset.
 pub(crate) type OffsetChange = (OffsetMap, Option<OffsetMap>);
 
 /// The source offsets of one topic.
@@ -30,9 +30,9 @@ pub(crate) type OffsetChange = (OffsetMap, Option<OffsetMap>);
 pub struct OffsetStore {
     log: TopicLog,
     offsets: Arc<Mutex<BTreeMap<String, Offsets>>>,
-    /// How the topic is created, and so how those of connectors are.
+    /// Topic creation settings, also used for per-connector topics.
     spec: TopicSpec,
-    /// Of a connector's own topic: the worker's.
+    /// The worker's store, if this is a per-connector topic.
     fallback: Option<Arc<Mirror>>,
 }
 
@@ -40,7 +40,7 @@ impl OffsetStore {
     /// Reads the topic to its end.
     ///
     /// # Errors
-    /// When the topic cannot be made or read.
+    /// If the topic cannot be created or read.
     pub async fn start(
         client: &Client,
         producer: &Producer,
@@ -51,8 +51,8 @@ impl OffsetStore {
         Ok(store)
     }
 
-    /// As [`OffsetStore::start`], without waiting for the end: a task that was killed may have left a transaction open there, which
-    /// only its successor aborts. `skipped` counts the records that cannot be read.
+    /// Like [`OffsetStore::start`], but does not read to the end, since a killed task's transaction
+    /// may stay open until its successor aborts it. `skipped` counts malformed records.
     pub(crate) async fn open(
         client: &Client,
         producer: &Producer,
@@ -65,7 +65,7 @@ impl OffsetStore {
         Ok(OffsetStore { log, offsets, spec: spec.clone(), fallback: None })
     }
 
-    /// A store without a topic, which begins with the records `saved`.
+    /// Creates a store without a topic, initialized from `saved`.
     pub(crate) fn local(
         name: &'static str,
         saved: Vec<LogRecord>,
@@ -80,7 +80,7 @@ impl OffsetStore {
         OffsetStore { log, offsets, spec: TopicSpec::internal(name, -1, -1), fallback: None }
     }
 
-    /// The store of a connector that names `topic` for its offsets, with this one as its fall-back.
+    /// Opens a per-connector store on `topic`, with this store as fallback.
     pub(crate) async fn with_topic(
         &self,
         (client, producer): (&Client, &Producer),
@@ -113,7 +113,7 @@ impl OffsetStore {
         Ok(offsets.lock().get(connector).is_some_and(|offsets| !offsets.is_empty()))
     }
 
-    /// Waits until everything that was written before has been read, and so for the end of transactions that are open in the topic.
+    /// Waits until all earlier writes have been read, which includes waiting for open transactions.
     ///
     /// # Errors
     /// When the topic cannot be read.
@@ -129,7 +129,7 @@ impl OffsetStore {
         OffsetStore { log: self.log.written_by(producer), ..self }
     }
 
-    /// Every partition of a connector with its offset.
+    /// Returns all of a connector's partitions and offsets.
     pub fn all(&self, connector: &str) -> Vec<(OffsetMap, OffsetMap)> {
         let of =
             |store: &OffsetStore| store.offsets.lock().get(connector).cloned().unwrap_or_default();
@@ -139,7 +139,7 @@ impl OffsetStore {
         all.into_values().collect()
     }
 
-    /// The offset of one partition.
+    /// Returns the offset of one partition.
     pub fn offset(&self, connector: &str, partition: &OffsetMap) -> Option<OffsetMap> {
         let name = canonical(partition);
         let of =
@@ -147,7 +147,8 @@ impl OffsetStore {
         of(self).or_else(|| of(&self.fallback.as_ref()?.store))
     }
 
-    /// Writes offsets, `None` to forget one, and waits until they are acknowledged and read back.
+    /// Writes offsets and waits until they are acknowledged and read back. `None` deletes an
+    /// offset.
     ///
     /// # Errors
     /// When they could not be written.
@@ -167,7 +168,7 @@ impl OffsetStore {
         self.log.write(self.encode(connector, changes)).await
     }
 
-    /// The records of offsets, for who writes them in a transaction.
+    /// Builds offset records for the caller to write in a transaction.
     pub(crate) fn records(&self, connector: &str, changes: &[OffsetChange]) -> Vec<ProducerRecord> {
         let record = |(key, value): (String, Option<String>)| ProducerRecord {
             topic: protocol::Str::copy(self.log.topic()),
@@ -184,20 +185,20 @@ impl OffsetStore {
         changes.iter().cloned().map(one).collect()
     }
 
-    /// The partition in the form in which it is stored already, so that compaction sees one key and not two.
+    /// Returns the partition in its stored form, so that compaction sees a single key.
     fn as_stored(&self, connector: &str, partition: OffsetMap) -> OffsetMap {
         let offsets = self.offsets.lock();
         let stored = offsets.get(connector).and_then(|of| of.get(&canonical(&partition)));
         stored.map_or(partition, |(stored, _)| stored.clone())
     }
 
-    /// The view of one connector's tasks.
+    /// Returns an offset reader for a connector's tasks.
     pub fn reader(&self, connector: &str) -> Arc<dyn OffsetReader> {
         Arc::new(ConnectorOffsets { store: self.clone(), connector: connector.to_owned() })
     }
 }
 
-/// Takes a log's records into `offsets`; `skipped` counts those that cannot be read.
+/// Applies log records to `offsets`. `skipped` counts malformed records.
 fn reader(offsets: Arc<Mutex<BTreeMap<String, Offsets>>>, skipped: Counter) -> Reader {
     Box::new(move |record| {
         if !apply(&mut offsets.lock(), &record) {

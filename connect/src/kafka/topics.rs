@@ -1,4 +1,4 @@
-//! Makes topics that a worker needs.
+//! Topic creation.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,10 +8,10 @@ use protocol::ErrorCode;
 
 use super::topic_log::StoreError;
 
-/// How long to wait before a topic that could not be made is tried again.
+/// Backoff before retrying topic creation.
 const BACK_OFF: Duration = Duration::from_millis(500);
 
-/// A topic as it should be made when it does not exist.
+/// Settings for creating a missing topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicSpec {
     pub name: String,
@@ -22,16 +22,16 @@ pub struct TopicSpec {
 }
 
 impl TopicSpec {
-    /// One of a worker's internal topics: compacted, so that the last word on each key stays.
+    /// Returns the spec of a compacted internal topic.
     pub fn internal(name: &str, partitions: i32, replication_factor: i16) -> TopicSpec {
         let configs = BTreeMap::from([("cleanup.policy".to_owned(), "compact".to_owned())]);
         TopicSpec { name: name.to_owned(), partitions, replication_factor, configs }
     }
 
-    /// Makes the topic; true when it was not there before.
+    /// Creates the topic. Returns `false` if it already exists.
     ///
     /// # Errors
-    /// When the broker refuses, or cannot be reached.
+    /// If the broker rejects the request or is unreachable.
     pub async fn create(&self, admin: &Admin) -> Result<bool, StoreError> {
         let new = NewTopic {
             name: self.name.clone(),
@@ -42,7 +42,7 @@ impl TopicSpec {
         let results = admin.create_topics(vec![new]).await?;
         match results.into_iter().next() {
             Some((_, Err(error))) if error.code != ErrorCode::TOPIC_ALREADY_EXISTS => {
-                // Kafka's brokers refuse a user who may only write to the topic, also when it exists.
+                // Kafka rejects creation by a write-only user even if the topic exists.
                 if !error.code.is_retriable() && self.exists(admin).await? {
                     return Ok(false);
                 }
@@ -61,11 +61,12 @@ impl TopicSpec {
         }
     }
 
-    /// As [`TopicSpec::create`], however long the brokers are away: a task that needs the topic must not fail for that. It waits
-    /// about `for_more_brokers` while there are too few: one that has just started answers before it may hold replicas.
+    /// Like [`TopicSpec::create`], but retries indefinitely while brokers are unavailable, so that
+    /// outages do not fail tasks. If there are too few brokers, waits about `for_more_brokers`,
+    /// since a starting broker responds before it can host replicas.
     ///
     /// # Errors
-    /// When the broker refuses for good.
+    /// If the broker returns a non-retriable error.
     pub(crate) async fn create_when_possible(
         &self,
         admin: &Admin,

@@ -1,4 +1,4 @@
-//! A worker joins its group, and leaves and joins again when the group's answers call for it.
+//! Joining, leaving and rejoining the group.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,19 +11,20 @@ use crate::herder::service::{Phase, Started};
 use crate::membership::{Admission, Membership, OwnGroup};
 use crate::start::Running;
 
-/// For how many times `worker.sync.timeout.ms` a worker stays out of a group with other config topics. Each attempt to join may stall
-/// the group for that timeout.
+/// Time spent outside a group with other config topics, in multiples of `worker.sync.timeout.ms`.
+/// Each join attempt can stall the group for one timeout.
 const ABSENCE_IN_SYNC_TIMEOUTS: u32 = 10;
 
-/// Why a worker leaves its group and joins again.
+/// A reason to leave and rejoin the group.
 enum Departure {
-    /// Another worker has joined under this one's name.
+    /// Another worker joined with the same instance ID.
     Replaced,
     OtherConfigTopic,
 }
 
 impl Life {
-    /// Takes part in the group until `stop`, and then closes the herder. Returns the membership that is left to end.
+    /// Participates in the group until `stop`, then closes the herder. Returns the membership for
+    /// the caller to end.
     pub(super) async fn serve(
         &self,
         running: Running,
@@ -38,7 +39,7 @@ impl Life {
             if has_moved {
                 own_group.warn();
             }
-            // Transactional ids must not be those of the workers that have this one's `group.id`.
+            // Avoid transactional ID collisions with unrelated workers that share this `group.id`.
             self.settings.tasks.group_id.lock().clone_from(&names.group);
             let joined = self.keep_trying(|| async { Membership::join(&worker, names.clone()) });
             let Some(membership) = stop.run_until_cancelled(joined).await else {
@@ -48,7 +49,7 @@ impl Life {
             let mut absence = Duration::ZERO;
             tokio::select! {
                 () = stop.cancelled() => {
-                    // Heartbeats go on meanwhile, so that tasks may commit.
+                    // Heartbeats continue, so that tasks can commit.
                     running.close().await;
                     return Some(membership);
                 }
@@ -70,7 +71,7 @@ impl Life {
             * ABSENCE_IN_SYNC_TIMEOUTS
     }
 
-    /// Acts on what the group answers, until the worker has to leave it.
+    /// Handles admission results until the worker must leave the group.
     async fn follow_admissions(
         &self,
         membership: &Membership,
@@ -113,7 +114,8 @@ impl Life {
         }
     }
 
-    /// Also for a worker that was admitted before: it runs nothing now.
+    /// Reports a rejection. This also applies to a previously admitted worker, which now runs
+    /// nothing.
     fn show_refused(&self, why: &str) {
         let why = format!("it cannot join the group.id {}: {why}", self.config.group_id);
         tracing::warn!(why, "the worker runs no connectors; trying again");
@@ -123,7 +125,7 @@ impl Life {
     async fn release_everything(&self, worker: &Started) {
         if worker.assign(Share::default()).await.is_ok() {
             let mut changes = self.changes.subscribe();
-            // The sender is this worker's own.
+            // Cannot fail, since this worker owns the sender.
             let _ = changes.wait_for(|_| worker.machine.lock().has_released()).await;
         }
     }

@@ -1,6 +1,6 @@
-//! Levels for all workers of a group: records of the config topic, in Kafka Connect's format.
+//! Cluster-wide log levels, stored in the config topic in Kafka Connect's format.
 //!
-//! Each worker acts on those that are written while it runs. What it finds at its start is old.
+//! A worker applies only the records written while it is running.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,7 +14,7 @@ use crate::kafka::LogRecord;
 const KEY: &str = "logger-cluster-";
 
 impl Herder {
-    /// Sets the level of a logger, and of all below it, in every worker of the group.
+    /// Sets the level of a logger and its descendants on all workers in the group.
     ///
     /// # Errors
     /// When it cannot be written.
@@ -28,19 +28,19 @@ impl Herder {
     }
 }
 
-/// Changes this process's levels as the config topic says.
+/// Applies log level records from the config topic.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Follower {
     is_at_end: Arc<AtomicBool>,
 }
 
 impl Follower {
-    /// Everything that was written before now has been read.
+    /// Marks the end of the initial replay.
     pub(crate) fn begin(&self) {
         self.is_at_end.store(true, Ordering::Relaxed);
     }
 
-    /// Takes a record of the topic. False when it is of another kind.
+    /// Applies a record. Returns `false` if it is not a log level record.
     pub(crate) fn take(&self, record: &LogRecord) -> bool {
         let key = record.key.as_deref().and_then(|key| std::str::from_utf8(key).ok());
         let Some(name) = key.and_then(|key| key.strip_prefix(KEY)) else { return false };

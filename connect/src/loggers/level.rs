@@ -1,10 +1,10 @@
 //! Kafka's names of log levels.
 
-/// A log level, as Kafka Connect names it. The greater one lets more messages through.
+/// A Kafka Connect log level. Greater levels are more verbose.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {
     Off,
-    /// No message of ours has this level.
+    /// Never emitted by Vltava.
     Fatal,
     Error,
     Warn,
@@ -26,7 +26,7 @@ const LEVELS: [(Level, &str); 8] = [
 ];
 
 impl Level {
-    /// Reads a name in any letter case.
+    /// Parses a level name, ignoring case.
     pub fn parse(name: &str) -> Option<Level> {
         LEVELS.iter().find(|(_, known)| known.eq_ignore_ascii_case(name)).map(|(level, _)| *level)
     }
@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_read_back_in_any_case() {
+    fn parses_names_case_insensitively() {
         for (level, name) in LEVELS {
             assert_eq!((level.name(), Level::parse(&name.to_lowercase())), (name, Some(level)));
         }

@@ -1,8 +1,7 @@
-//! Which logger has which level. No I/O, no clock.
+//! Logger level state, without I/O or clocks.
 //!
-//! A level counts for its logger and for all whose names begin with that name, unless a longer name has another one: so do
-//! the directives of `tracing`'s filters. What such a directive can say beyond that (spans and their fields) stays as it is
-//! until a level is set for its logger.
+//! As in `tracing` filters, a level applies by name prefix, and the longest match wins. Span and
+//! field directives are kept until a level is set for their logger.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,10 +9,10 @@ use serde::Serialize;
 
 use super::Level;
 
-/// The logger above all others.
+/// The name of the root logger.
 pub const ROOT: &str = "root";
 
-/// What is known of one logger.
+/// A logger's level and modification time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct LoggerLevel {
     pub level: &'static str,
@@ -24,7 +23,7 @@ pub struct LoggerLevel {
 /// The levels of a process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Levels {
-    /// By the beginning of the names that they count for; that of [`ROOT`] is empty.
+    /// Levels by name prefix. The prefix of [`ROOT`] is empty.
     set: BTreeMap<String, Level>,
     /// Directives on spans.
     others: Vec<String>,
@@ -48,7 +47,7 @@ impl Levels {
         levels
     }
 
-    /// As directives for a filter.
+    /// Formats the levels as filter directives.
     pub(super) fn directives(&self) -> String {
         let set = self.set.iter().filter(|(name, _)| is_target(name));
         let set = set.map(|(name, level)| match name.as_str() {
@@ -58,20 +57,20 @@ impl Levels {
         set.chain(self.others.iter().cloned()).collect::<Vec<_>>().join(",")
     }
 
-    /// The level of a logger that is `known` or has one of its own.
+    /// Returns the level of a `known` or explicitly configured logger.
     pub(super) fn get(&self, name: &str, known: &BTreeSet<String>) -> Option<LoggerLevel> {
         let name = full_name(name);
         let is_known = name == ROOT || self.set.contains_key(name) || known.contains(name);
         is_known.then(|| self.show(name))
     }
 
-    /// Every logger that is `known` or has a level of its own, but for those that are off.
+    /// Returns all `known` or explicitly configured loggers that are not off.
     pub(super) fn all(&self, known: &BTreeSet<String>) -> BTreeMap<String, LoggerLevel> {
         let names = self.names(known).into_iter().filter(|name| self.level(name) != Level::Off);
         names.map(|name| (name.to_owned(), self.show(name))).collect()
     }
 
-    /// Sets the level of all loggers whose names begin with `name`. Returns those whose level was another one.
+    /// Sets the level of all loggers prefixed by `name`. Returns those that changed.
     pub(super) fn set(
         &mut self,
         name: &str,
@@ -94,7 +93,7 @@ impl Levels {
         changed
     }
 
-    /// How many loggers have a level of their own.
+    /// Returns the number of explicitly configured loggers.
     pub(super) fn count(&self) -> usize {
         self.set.len()
     }
@@ -109,7 +108,7 @@ impl Levels {
         LoggerLevel { level: self.level(name).name(), last_modified }
     }
 
-    /// The level that counts for a logger.
+    /// Returns a logger's effective level.
     fn level(&self, name: &str) -> Level {
         let name = if name == ROOT { "" } else { name };
         let longest = self.set.iter().rev().find(|(prefix, _)| name.starts_with(prefix.as_str()));
@@ -117,12 +116,13 @@ impl Levels {
     }
 }
 
-/// The name under which a logger is shown: Kafka takes "root" in any letter case.
+/// Returns a logger's display name. Kafka matches "root" case-insensitively.
 fn full_name(name: &str) -> &str {
     if name.is_empty() || name.eq_ignore_ascii_case(ROOT) { ROOT } else { name }
 }
 
-/// Whether a target may have this name. One that may not, such as a Java class, says nothing to a filter.
+/// Returns whether `name` is a valid target. Others, such as Java classes, do not affect the
+/// filter.
 fn is_target(name: &str) -> bool {
     name.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | ':' | '-'))
 }
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_level_counts_for_all_loggers_below() {
+    fn level_applies_to_descendants() {
         let mut levels = Levels::of("connect::rest=trace,client=warn,info");
         assert_eq!(level(&levels, "client::fetch"), Some("WARN"));
         assert_eq!(level(&levels, "connect::life"), Some("INFO"));

@@ -1,14 +1,13 @@
-//! The levels of this process's loggers, which the REST API shows and changes as Kafka Connect's does.
+//! Log levels, which the REST API reads and changes as in Kafka Connect.
 //!
-//! A logger is a `tracing` target: the path of one of our modules, such as `connect::runtime::task`. As a Java logger, it is
-//! known once the process has come to its first message.
+//! A logger is a `tracing` target, which is a module path such as `connect::runtime::task`. As in
+//! Java, it becomes known when its first log statement is reached.
 //!
 //! * `level`: Kafka's names of levels.
-//! * `levels`: which logger has which level.
+//! * `levels`: per-logger levels.
 //! * `cluster`: changes for all workers of a group, in the config topic.
 //!
-//! The program that sets up logging [`adjust`]s it here. In a program that does not, the levels are its own and stay as they
-//! are.
+//! The program that initializes logging calls [`adjust`]. Otherwise, levels cannot be changed.
 
 pub(crate) mod cluster;
 mod level;
@@ -26,15 +25,15 @@ use levels::Levels;
 pub use level::Level;
 pub use levels::{LoggerLevel, ROOT};
 
-/// Most loggers with a level of their own.
+/// Maximum number of explicitly configured loggers.
 const MAX_SET: usize = 1_000;
 
-/// Makes the process log what the directives of a filter say.
+/// Installs new filter directives.
 type Apply = Box<dyn Fn(&str) -> Result<(), String> + Send + Sync>;
 
 /// The process's logging, if it may be changed here.
 static LOGGING: OnceLock<Logging> = OnceLock::new();
-/// The targets of the messages that the process has come to.
+/// The log targets seen so far.
 static KNOWN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 struct Logging {
@@ -42,7 +41,7 @@ struct Logging {
     apply: Apply,
 }
 
-/// Why a level was not changed.
+/// An error changing a log level.
 #[derive(Debug, thiserror::Error)]
 pub enum LoggersError {
     #[error(
@@ -58,8 +57,8 @@ pub enum LoggersError {
     Apply(String),
 }
 
-/// Lets the REST API change the levels of a process that logs what `directives` say (those of `tracing`'s `EnvFilter`);
-/// `apply` makes it log by others. Only the first call in a process counts.
+/// Enables log level changes over REST. `directives` is the current `EnvFilter`, and `apply`
+/// installs a new one. Only the first call has an effect.
 pub fn adjust(
     directives: &str,
     apply: impl Fn(&str) -> Result<(), String> + Send + Sync + 'static,
@@ -70,7 +69,7 @@ pub fn adjust(
     });
 }
 
-/// Notes a target, for a subscriber that comes to its first message.
+/// Registers a target when the subscriber first sees it.
 pub fn note(target: &str) {
     let mut known = KNOWN.lock();
     if !known.contains(target) {
@@ -78,8 +77,8 @@ pub fn note(target: &str) {
     }
 }
 
-/// Every logger that is known and not off. In a program with logging of its own, only the highest level that any of them has is
-/// known.
+/// Returns all known loggers that are not off. With externally managed logging, only the maximum
+/// level is known.
 pub(crate) fn all() -> BTreeMap<String, LoggerLevel> {
     match LOGGING.get() {
         Some(logging) => logging.levels.lock().all(&known()),
@@ -87,7 +86,7 @@ pub(crate) fn all() -> BTreeMap<String, LoggerLevel> {
     }
 }
 
-/// One logger; none that is not known.
+/// Returns a logger's level, or `None` if it is unknown.
 pub(crate) fn get(name: &str) -> Option<LoggerLevel> {
     match LOGGING.get() {
         Some(logging) => logging.levels.lock().get(name, &known()),
@@ -95,10 +94,10 @@ pub(crate) fn get(name: &str) -> Option<LoggerLevel> {
     }
 }
 
-/// Sets the level of a logger and of all below it. Returns those whose level was another one.
+/// Sets the level of a logger and its descendants. Returns those that changed.
 ///
 /// # Errors
-/// When the program's logging is its own, or too many loggers have levels of their own.
+/// If logging is externally managed, or too many loggers are explicitly configured.
 pub(crate) fn set(name: &str, level: Level) -> Result<Vec<String>, LoggersError> {
     let logging = LOGGING.get().ok_or(LoggersError::NotOurs)?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
@@ -114,12 +113,12 @@ pub(crate) fn set(name: &str, level: Level) -> Result<Vec<String>, LoggersError>
     Ok(changed)
 }
 
-/// Whether [`set`] works here.
+/// Checks that [`set`] is available.
 pub(crate) fn check() -> Result<(), LoggersError> {
     LOGGING.get().map(|_| ()).ok_or(LoggersError::NotOurs)
 }
 
-/// A copy: while levels change, `tracing` asks for the targets again.
+/// Returns a copy, because `tracing` re-registers targets while levels change.
 fn known() -> BTreeSet<String> {
     KNOWN.lock().clone()
 }

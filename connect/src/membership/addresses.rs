@@ -1,6 +1,7 @@
-//! The leader assigns nothing to a worker that the others cannot reach at its URL, or that cannot reach the leader.
+//! The leader assigns nothing to a worker that the others cannot reach at its URL, or that cannot
+//! reach the leader.
 //!
-//! It sends such a worker its own URL as the leader's, which no other follower gets.
+//! The leader signals this by sending the worker's own URL as the leader URL.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +11,7 @@ use connect_group::{Assignment, WorkerState};
 use super::Names;
 use super::names::worker_id;
 
-/// Why a worker gets nothing, and what to do about it.
+/// Explains why a worker gets no assignment and how to fix it.
 pub(super) fn refusal(url: &str) -> String {
     format!(
         "another worker advertises {url} too, or the leader is on another machine and one of them advertises a loopback \
@@ -20,7 +21,7 @@ pub(super) fn refusal(url: &str) -> String {
     )
 }
 
-/// Takes the workers that get nothing out of `peers`, and returns them with their assignments. For the leader.
+/// Removes unreachable workers from `peers` and returns their assignments. Leader only.
 pub(super) fn take_unreachable<'a>(
     leader: &Names,
     peers: &mut Vec<&'a JoinedMember>,
@@ -29,7 +30,8 @@ pub(super) fn take_unreachable<'a>(
     let mut states: Vec<_> = others
         .filter_map(|peer| Some((*peer, WorkerState::decode(&peer.metadata).ok()?)))
         .collect();
-    // A worker that has jobs must stay, or they would be assigned twice. Kafka's workers would not understand the answer.
+    // Keep workers that own jobs, which would otherwise be assigned twice, and Java workers, which
+    // do not understand the signal.
     let stays = |peer: &JoinedMember, state: &WorkerState| {
         !Names::is_ours(peer.instance_id.as_deref())
             || state.assignment.as_ref().is_some_and(|last| !last.assigned.is_empty())

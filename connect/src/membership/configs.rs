@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use super::{Admission, Shared};
 use crate::herder::HerderError;
 
-/// How long to wait before the config topic is read again after an error.
+/// Backoff after a failed config topic read.
 pub(super) const BACK_OFF: Duration = Duration::from_millis(250);
 
 impl Shared {
@@ -48,7 +48,7 @@ impl Shared {
             let offset = self.config_offset();
             self.worker.read_configs().await?;
             let work = self.work();
-            // Otherwise a record has come meanwhile, and `work` may be with or without it.
+            // If a record arrived meanwhile, `work` may or may not include it.
             if offset == self.config_offset() {
                 self.update(|member, _| member.config_read(offset, work.clone()));
                 *known = work;
@@ -57,7 +57,8 @@ impl Shared {
         }
     }
 
-    /// As Kafka's workers count. The topic ends later if a transaction's marker is last in it.
+    /// Returns the config offset as Java workers compute it, excluding trailing transaction
+    /// markers.
     pub(super) fn config_offset(&self) -> i64 {
         self.worker.config_log.last_offset().map_or(-1, |last| last + 1)
     }

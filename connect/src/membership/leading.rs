@@ -1,7 +1,8 @@
-//! What the leader does: it assigns in a rebalance, and keeps a session key in the config topic.
+//! Leader duties: computing assignments and maintaining the session key.
 //!
-//! The first key is written only for a worker that has this config topic, since a key keeps this worker from moving to a group of
-//! its own. Until then nobody gets a job, and the leader joins again: a worker of Kafka's that only lags catches up meanwhile.
+//! The first key is written only once another worker is known to share this config topic, because a
+//! key prevents moving to a dedicated group. Until then the leader assigns nothing and rejoins,
+//! which lets a lagging Java worker catch up.
 
 use std::time::Duration;
 
@@ -15,11 +16,11 @@ use super::names::worker_id;
 use super::{Names, Shared, addresses};
 use crate::herder::HerderError;
 
-/// How often the leader looks whether the session key has expired.
+/// Interval between session key expiry checks.
 const KEY_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 impl Shared {
-    /// The members that have this worker's config topic; their ids are remembered.
+    /// Returns the members that share this config topic, and records their IDs.
     pub(super) fn peers<'a>(&self, members: &'a [JoinedMember]) -> Vec<&'a JoinedMember> {
         let is_peer = |member: &&JoinedMember| self.names.is_peer(member.instance_id.as_deref());
         let peers: Vec<_> = members.iter().filter(is_peer).collect();
@@ -50,7 +51,7 @@ impl Shared {
         Ok(assigned.into_iter().map(|(id, bytes)| (Str::copy(id), bytes.into())).collect())
     }
 
-    /// As the leader: notes whether one of Kafka's workers has read less than this one.
+    /// Records whether a Java worker lags behind this leader.
     fn compare_offsets_of(&self, peers: &[&JoinedMember]) {
         let kafkas = peers.iter().filter(|peer| !Names::is_ours(peer.instance_id.as_deref()));
         let states = kafkas.filter_map(|peer| WorkerState::decode(&peer.metadata).ok());
@@ -58,8 +59,9 @@ impl Shared {
         self.note_round(least.filter(|least| *least < own).map(|least| vec![least, own]));
     }
 
-    /// Reads the latest configurations, and writes a session key if one is due. If that takes too long, the leader assigns by what
-    /// it knows, and the group rebalances again later. Returns whether there is a key in what the member has read.
+    /// Reads the latest configs and rotates the session key if due. On timeout, the leader assigns
+    /// from its current state and rebalances again later. Returns whether the member has read a
+    /// key.
     async fn prepare_to_assign(&self, peers: &[&JoinedMember]) -> bool {
         let (limit, keys) =
             (self.worker.shared.settings.group().sync_timeout_ms, &self.worker.peers.keys);
@@ -74,12 +76,12 @@ impl Shared {
             Ok::<_, HerderError>(())
         };
         match tokio::time::timeout(Duration::from_millis(limit.into()), prepared).await {
-            // Without a key the round fails, and the next one follows at once.
+            // Without a key the round fails, and the next one starts immediately.
             Ok(Ok(())) if !keys.exists() && peers.len() > 1 => tokio::time::sleep(BACK_OFF).await,
             Ok(Ok(())) => return keys.exists(),
             Ok(Err(error)) => {
                 tracing::warn!(%error, "the leader cannot read or write the config topic");
-                // The next rebalance may follow at once.
+                // The next rebalance may start immediately.
                 tokio::time::sleep(BACK_OFF).await;
             }
             Err(_) => tracing::warn!(
@@ -89,7 +91,8 @@ impl Shared {
         had_key
     }
 
-    /// Whether another member has this config topic. Of Kafka's workers only the offset shows that.
+    /// Returns whether `peer` shares this config topic. For Java workers, only the offset indicates
+    /// this.
     fn shares_config_topic(&self, peer: &JoinedMember) -> bool {
         let instance = peer.instance_id.as_deref();
         if Names::is_ours(instance) {

@@ -1,20 +1,21 @@
-//! Notices that Kafka's workers in the group have another config topic. Their names do not say so, but their offsets do.
+//! Detects Java workers that use a different config topic, based on their offsets.
 
 use std::time::{Duration, Instant};
 
-/// In so many rounds in a row the same offsets must differ.
+/// Number of consecutive rounds with the same mismatch required.
 const ROUNDS: u32 = 5;
 
-/// Rounds in which a worker of Kafka's had not read as far as this one.
+/// Tracks rounds in which a Java worker lagged behind this one.
 #[derive(Debug, Default)]
 pub(super) struct Mismatch {
-    /// The offsets of the last rounds, when the first of these was, and how many there were.
+    /// The mismatched offsets, when they were first seen, and the round count.
     last: Option<(Vec<i64>, Instant, u32)>,
     pub(super) is_certain: bool,
 }
 
 impl Mismatch {
-    /// Takes the offsets that differed in a round, if any did. A worker that only lags catches up or leaves within `patience`.
+    /// Records a round's mismatched offsets, if any. A merely lagging worker catches up or leaves
+    /// within the timeout.
     pub(super) fn round(&mut self, offsets: Option<Vec<i64>>, patience: Duration, now: Instant) {
         self.last = offsets.map(|offsets| match self.last.take() {
             Some((same, since, rounds)) if same == offsets => (same, since, rounds + 1),
@@ -30,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_offsets_that_differ_for_long_and_do_not_move_are_of_two_topics() {
+    fn only_persistent_unchanged_offsets_indicate_different_topics() {
         let (start, mut mismatch) = (Instant::now(), Mismatch::default());
         let mut round = |offset: Option<i64>, second| {
             let now = start + Duration::from_secs(second);

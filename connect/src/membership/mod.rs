@@ -1,6 +1,6 @@
-//! The worker's membership of its group. [`connect_group::Member`] decides; this module connects it to the group's coordinator
-//! (`protocol`), to the herder (`shares`) and to the config topic (`configs`). `leading` is what the leader does in a
-//! rebalance. `names` and `own_group` say which group that is.
+//! Group membership. Connects the [`connect_group::Member`] state machine to the coordinator
+//! (`protocol`), the herder (`shares`) and the config topic (`configs`). `leading` implements the
+//! leader. `names` and `own_group` select the group.
 
 mod addresses;
 mod configs;
@@ -26,32 +26,32 @@ pub(crate) use own_group::OwnGroup;
 use crate::herder::cluster::{Leader, Lease, Role};
 use crate::herder::service::Started;
 
-/// What the group has last answered the worker.
+/// The result of the last join attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Admission {
-    /// Nothing yet.
     Pending,
     Admitted,
-    /// It may answer otherwise after [`Membership::try_again`].
+    /// Rejected. May be retried with [`Membership::try_again`].
     Refused(String),
-    /// Another worker has joined under this one's name.
+    /// Another worker joined with the same instance ID.
     Replaced,
-    /// The leader's name, or the offsets, show that some worker has another config topic. This is the group's protocol.
+    /// The leader's name or the offsets reveal a different config topic. Holds the group's
+    /// protocol.
     OtherConfigTopic(Option<Protocol>),
 }
 
-/// What the three sides share.
+/// State shared by the coordinator, herder and config topic adapters.
 #[derive(Debug)]
 struct Shared {
     worker: Arc<Started>,
     names: Names,
     member: Mutex<Member>,
-    /// The time 0 of `member`.
+    /// The origin of `member`'s clock.
     origin: Instant,
-    /// Is sent after every change of `member`.
+    /// Notified after every change to `member`.
     updated: watch::Sender<()>,
     admission: watch::Sender<Admission>,
-    /// When the last SyncGroup was sent that was answered.
+    /// Send time of the last answered SyncGroup.
     synced_at: Mutex<Instant>,
     /// The ids of the workers in the last generation that this one has led.
     workers: Mutex<BTreeSet<String>>,
@@ -70,7 +70,7 @@ impl Shared {
         self.origin + Duration::from_millis(millis)
     }
 
-    /// Gives the member an event, with the time. Tasks and requests see the outcome at once.
+    /// Applies a timestamped event to the member. Tasks and requests see the result immediately.
     fn update<T>(&self, event: impl FnOnce(&mut Member, u64) -> T) -> T {
         let mut member = self.member.lock();
         let now = self.millis(Instant::now());
@@ -84,7 +84,7 @@ impl Shared {
         self.updated.send_replace(());
     }
 
-    /// Returns whether requests that wait for the group should look again.
+    /// Returns whether to wake requests that are waiting for the group.
     fn set_role(&self, role: &mut Role, member: &Member, now: u64) -> bool {
         let end = self.instant(member.may_run_until().unwrap_or(now));
         let has_held = role.lease.holds();
@@ -151,7 +151,7 @@ impl Membership {
         Ok(Membership { shared, client })
     }
 
-    /// Has the herder run what the group assigns, for as long as this is polled. `changes` is that of the herder.
+    /// Applies assignments to the herder while polled. `changes` is the herder's change counter.
     pub(crate) async fn serve(&self, changes: watch::Receiver<u64>) {
         tokio::join!(
             self.shared.follow_configs(changes.clone()),
@@ -168,7 +168,7 @@ impl Membership {
         self.client.rejoin();
     }
 
-    /// Leaves the group, which need not wait for the worker then. What still runs is cut off.
+    /// Leaves the group so that it rebalances without waiting. Aborts any running jobs.
     pub(crate) async fn leave(self) {
         self.shared.update(|member, _| member.lost());
         self.client.leave_for_good().await;

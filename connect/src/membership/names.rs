@@ -1,7 +1,8 @@
-//! Which group a worker joins, and under which name.
+//! A worker's group ID and instance ID.
 //!
-//! A worker is a static member, so that after a restart it need not wait for the session of its earlier process.
-//! Its name also says which config topic it has: the leader assigns nothing to a worker with another one.
+//! Workers are static members, so a restart does not wait for the old session to expire. The
+//! instance ID also identifies the config topic, and the leader assigns nothing to workers with a
+//! different one.
 
 use std::net::SocketAddr;
 
@@ -11,20 +12,20 @@ use crate::config::group::GroupSettings;
 use crate::worker::WorkerConfig;
 
 const INSTANCE_PREFIX: &str = "vltava-";
-/// Comes before a name that the worker's config gives.
+/// Prefix of an explicitly configured name.
 const NAMED: &str = "named-";
 
 /// A worker's names in its group.
 #[derive(Clone, Debug)]
 pub(crate) struct Names {
     pub(crate) group: String,
-    /// Where other workers reach its REST API.
+    /// The advertised REST URL.
     pub(super) url: String,
-    /// Its `group.instance.id`: the same after a restart, and no other worker's.
+    /// The `group.instance.id`, which is unique and stable across restarts.
     pub(super) instance: String,
-    /// How the instance ids of workers with this config topic begin.
+    /// Instance ID prefix of workers with this config topic.
     peer_prefix: String,
-    /// How those of them begin that are on this machine.
+    /// Instance ID prefix of such workers on this machine.
     machine_prefix: String,
 }
 
@@ -49,7 +50,7 @@ impl Names {
         let machine_prefix = format!("{peer_prefix}{:08x}-", sum(&host));
         let instance = match &group.instance_name {
             Some(name) => format!("{peer_prefix}{NAMED}{name}"),
-            // Two machines may have one name.
+            // Host names are not necessarily unique.
             None => format!("{machine_prefix}{host}-{rest_addr}-{:08x}", sum(&url)),
         };
         let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
@@ -57,7 +58,8 @@ impl Names {
         Names { group: config.group_id.clone(), url, instance, peer_prefix, machine_prefix }
     }
 
-    /// With an `https` URL if the REST API has TLS. Its other names stay, so that it replaces its earlier process at once.
+    /// Uses an `https` URL if `has_tls`. Other names are unchanged, so the worker replaces its
+    /// previous process immediately.
     pub(crate) fn with_tls(mut self, has_tls: bool) -> Names {
         if has_tls {
             self.url = format!("https://{}/", self.worker_id());
@@ -70,7 +72,7 @@ impl Names {
         worker_id(&self.url)
     }
 
-    /// For a worker whose name another one has taken: to take it back would go on for ever.
+    /// Returns new names after an instance ID collision. Reclaiming the ID would loop indefinitely.
     pub(crate) fn renamed(&self) -> Names {
         Names {
             instance: format!("{}{:016x}", self.machine_prefix, fastrand::u64(..)),
@@ -78,7 +80,7 @@ impl Names {
         }
     }
 
-    /// Whether an instance id is not that of one of Kafka's workers.
+    /// Returns whether an instance ID belongs to a Vltava worker.
     pub(super) fn is_ours(instance: Option<&str>) -> bool {
         instance.is_some_and(|id| id.starts_with(INSTANCE_PREFIX))
     }
@@ -87,17 +89,19 @@ impl Names {
         instance == Some(&self.instance)
     }
 
-    /// Whether a member has this worker's config topic. Kafka's workers are taken to have it, until their offsets show otherwise.
+    /// Returns whether a member shares this config topic. Assumed for Java workers until their
+    /// offsets show otherwise.
     pub(super) fn is_peer(&self, instance: Option<&str>) -> bool {
         !Names::is_ours(instance) || instance.is_some_and(|id| self.shows_this_topic(id))
     }
 
-    /// Whether an instance id, or a member id that begins with it, says that its worker has this one's config topic.
+    /// Returns whether an instance ID, or a member ID derived from it, identifies this config
+    /// topic.
     pub(super) fn shows_this_topic(&self, id: &str) -> bool {
         id.starts_with(&self.peer_prefix)
     }
 
-    /// True also for a worker with a name of its own, which does not show its machine.
+    /// Also `true` for explicitly named workers, whose machine is unknown.
     pub(super) fn is_on_this_machine(&self, instance: Option<&str>) -> bool {
         let named = format!("{}{NAMED}", self.peer_prefix);
         instance.is_some_and(|id| id.starts_with(&self.machine_prefix) || id.starts_with(&named))

@@ -1,5 +1,6 @@
-//! Workers with different config topics may have the same `group.id`, its default for example. They cannot share work. A worker
-//! that gets nothing for this reason notes in its config topic that all workers of that topic use a group of their own from now on.
+//! Workers with different config topics may have the same `group.id`, such as the default, but
+//! cannot share work. A worker rejected for this reason writes a record that moves all workers of
+//! its config topic to a dedicated group.
 
 use connect_group::Protocol;
 use serde_json::json;
@@ -9,7 +10,7 @@ use crate::herder::cluster::SessionKeys;
 use crate::kafka::LogRecord;
 use crate::worker::WorkerConfig;
 
-/// The group for the workers of a config topic whose `group.id` others use, and whether they have moved there.
+/// A config topic's dedicated group, and whether its workers have moved to it.
 #[derive(Clone, Debug)]
 pub(crate) struct OwnGroup {
     pub(crate) id: String,
@@ -26,8 +27,8 @@ impl OwnGroup {
         }
     }
 
-    /// Whether Kafka's workers may have this config topic. They would not move with it, and every task would run twice.
-    /// Under the sessioned protocol, a topic that they use has a session key.
+    /// Returns whether Java workers may share this config topic. They would not move, so every task
+    /// would run twice. Under the sessioned protocol, a topic they use has a session key.
     pub(crate) fn may_leave_workers_behind(protocol: Option<Protocol>, keys: &SessionKeys) -> bool {
         protocol != Some(Protocol::Sessioned) || keys.exists()
     }
@@ -45,7 +46,7 @@ impl OwnGroup {
         (self.record_key.clone(), Some(json!({ "group.id": self.id }).to_string()))
     }
 
-    /// Takes a record of the config topic. False when it is of another kind.
+    /// Applies a config topic record. Returns `false` if it is of another kind.
     pub(crate) fn take(&self, record: &LogRecord) -> bool {
         let is_move = record.key.as_deref() == Some(self.record_key.as_bytes());
         if is_move {

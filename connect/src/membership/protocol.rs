@@ -1,4 +1,4 @@
-//! What the group's client reports, and what it asks.
+//! Callbacks from the group client.
 
 use std::time::{Duration, Instant};
 
@@ -19,7 +19,7 @@ impl Shared {
         self.mismatch.lock().round(differing, patience, Instant::now());
     }
 
-    /// Asks the coordinator until it answers or refuses.
+    /// Retries until the coordinator responds or rejects the request.
     async fn is_group_empty(&self) -> bool {
         let admin = self.worker.shared.client.admin();
         loop {

@@ -1,4 +1,4 @@
-//! Has the herder start and stop what the member says, and reports to the member what has stopped.
+//! Forwards the member's actions to the herder and reports stopped jobs back.
 
 use std::time::Instant;
 
@@ -14,12 +14,12 @@ use crate::herder::machine::Share;
 struct Jobs {
     running: Work,
     stopping: Work,
-    /// The last that it was sent.
+    /// The last assignment sent to the herder.
     share: Share,
 }
 
 impl Shared {
-    /// Ends when the herder has.
+    /// Runs until the herder shuts down.
     pub(super) async fn follow_assignments(
         &self,
         client: &GroupMember,
@@ -56,7 +56,7 @@ impl Shared {
         }
     }
 
-    /// The member's actions, and when to ask it again. `updated` shows only later updates afterwards.
+    /// Returns the member's actions and next deadline. Marks `updated` as seen.
     fn poll(&self, updated: &mut watch::Receiver<()>) -> (Vec<Action>, Option<u64>) {
         let mut member = self.member.lock();
         let now = self.millis(Instant::now());

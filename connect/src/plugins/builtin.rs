@@ -1,4 +1,4 @@
-//! The plugins that come with the worker.
+//! Built-in plugins.
 
 use std::sync::Arc;
 
@@ -13,8 +13,8 @@ use crate::converters::{ByteArrayPlugin, FixedPlugin, JsonPlugin, StringPlugin};
 const FILE_SOURCE: &str = "org.apache.kafka.connect.file.FileStreamSourceConnector";
 
 impl Plugins {
-    /// The same, for files that nobody writes while they are read: a last line needs no ending, and sinks close their open files
-    /// when no record comes.
+    /// Configures plugins for finite input. The last line needs no terminator, and idle sinks close
+    /// their files.
     #[must_use]
     pub fn for_finished_files(mut self) -> Plugins {
         self.add_connector(FILE_SOURCE, || {
@@ -24,7 +24,7 @@ impl Plugins {
         self
     }
 
-    /// Everything that comes with the worker.
+    /// Returns all built-in plugins.
     pub fn builtin() -> Plugins {
         let mut plugins = Plugins::default();
         plugins.add_connector(FILE_SOURCE, || {

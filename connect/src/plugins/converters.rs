@@ -1,4 +1,4 @@
-//! Makes converters and header converters by their names.
+//! Creates converters and header converters by name.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use crate::converters::bytes::ByteArrayConverter;
 use crate::converters::string::StringConverter;
 use crate::converters::{JsonPlugin, SimpleHeaderConverter};
 
-/// The only header converter that is no converter as well.
+/// The only converter that is limited to headers.
 pub(super) const SIMPLE_HEADER_CONVERTER: &str =
     "org.apache.kafka.connect.storage.SimpleHeaderConverter";
 pub(super) const STRING_CONVERTER: &str = "org.apache.kafka.connect.storage.StringConverter";
@@ -28,10 +28,10 @@ impl Plugins {
             .map(|(_, plugin)| plugin)
     }
 
-    /// A converter for keys or values; `config` has the prefix taken off.
+    /// Creates a key or value converter. `config` must have its prefix removed.
     ///
     /// # Errors
-    /// When there is none of that name, or its configuration does not work.
+    /// If the class is unknown or the configuration is invalid.
     pub fn converter(
         &self,
         name: &str,
@@ -47,10 +47,10 @@ impl Plugins {
         Ok(Arc::from(plugin.make(role, config)?))
     }
 
-    /// A header converter.
+    /// Creates a header converter.
     ///
     /// # Errors
-    /// When there is none of that name, or its configuration does not work.
+    /// If the class is unknown or the configuration is invalid.
     pub fn header_converter(
         &self,
         name: &str,

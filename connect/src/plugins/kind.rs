@@ -2,7 +2,7 @@
 
 use crate::api::{Connector, SinkConnector, SourceConnector};
 
-/// What a plugin is.
+/// The type of a plugin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PluginKind {
     Source,
@@ -12,7 +12,7 @@ pub enum PluginKind {
 }
 
 impl PluginKind {
-    /// The name in `/connector-plugins`.
+    /// Returns the name used in `/connector-plugins`.
     pub fn name(self) -> &'static str {
         match self {
             PluginKind::Source => "source",
@@ -22,7 +22,7 @@ impl PluginKind {
         }
     }
 
-    /// The end of a class name that may be left out.
+    /// Returns the optional class name suffix.
     pub(super) fn suffix(self) -> &'static str {
         match self {
             PluginKind::Source | PluginKind::Sink => "Connector",
@@ -39,7 +39,7 @@ pub struct PluginInfo {
     pub kind: PluginKind,
 }
 
-/// A connector that was just made.
+/// A new source or sink connector instance.
 pub enum AnyConnector {
     Source(Box<dyn SourceConnector>),
     Sink(Box<dyn SinkConnector>),

@@ -11,11 +11,11 @@ use crate::config::{Config, ConfigDef};
 use crate::providers::has_reference;
 use crate::transforms::Chain;
 
-/// What configurations of Confluent's Replicator call the converter of bytes.
+/// Confluent Replicator's name for the byte array converter.
 const REPLICATORS_CONVERTER: &str = "io.confluent.connect.replicator.util.ByteArrayConverter";
 
 impl Plugins {
-    /// How to get a class that this build lacks.
+    /// Explains how to enable a class that this build lacks.
     pub(crate) fn how_to_get(&self, name: &str) -> Option<String> {
         let kinds = [PluginKind::Source, PluginKind::Converter];
         let is_named = |class: &str| kinds.iter().any(|kind| answers_to(class, *kind, name));
@@ -26,13 +26,13 @@ impl Plugins {
         ))
     }
 
-    /// The sentence about a class that is not there.
+    /// Formats the error for an unknown class.
     pub(crate) fn not_found(&self, name: &str) -> String {
         self.how_to_get(name).unwrap_or_else(|| format!("Class {name} could not be found."))
     }
 
-    /// What a connector of this configuration reads and writes, as far as that can be known before it runs. Topics have the names that
-    /// its transformations give them.
+    /// Returns the statically known inputs and outputs of a connector. Topic names reflect its
+    /// transformations.
     pub fn uses(&self, config: &Config) -> Uses {
         let class = config.get(CONNECTOR_CLASS).map_or("", |class| class.trim());
         let Some((_, connector)) = self.connector(class) else { return Uses::default() };
@@ -43,7 +43,7 @@ impl Plugins {
         Uses { topics_written, ..uses }
     }
 
-    /// A transformation by its class name.
+    /// Looks up a transformation by class name.
     pub fn transformation(
         &self,
         name: &str,
@@ -51,23 +51,23 @@ impl Plugins {
         by_class(&self.transformations, name)
     }
 
-    /// A predicate by its class name.
+    /// Looks up a predicate by class name.
     pub fn predicate(&self, name: &str) -> Option<(&'static str, &Arc<dyn PredicatePlugin>)> {
         by_class(&self.predicates, name)
     }
 
-    /// A config provider by its class name.
+    /// Looks up a config provider by class name.
     pub fn provider(&self, name: &str) -> Option<(&'static str, &Arc<dyn ConfigProviderPlugin>)> {
         by_class(&self.providers, name)
     }
 
-    /// Transformations, and then predicates, with the kind under which REST lists them.
+    /// Lists transformations, then predicates, with their REST plugin types.
     pub fn further(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
         let transformations = self.transformations.keys().map(|class| (*class, "transformation"));
         transformations.chain(self.predicates.keys().map(|class| (*class, "predicate")))
     }
 
-    /// All connectors and converters, connectors first, in the order of their class names.
+    /// Lists connectors, then converters, sorted by class name.
     pub fn list(&self) -> Vec<PluginInfo> {
         let connectors =
             self.connectors.iter().map(|(class, make)| PluginInfo { class, kind: make().kind() });
@@ -79,7 +79,7 @@ impl Plugins {
         connectors.chain(converters).chain(headers).collect()
     }
 
-    /// A new connector and its full class name.
+    /// Creates a connector and returns it with its full class name.
     pub fn connector(&self, name: &str) -> Option<(&'static str, AnyConnector)> {
         self.connectors.iter().find_map(|(class, make)| {
             let connector = make();
@@ -87,7 +87,7 @@ impl Plugins {
         })
     }
 
-    /// The configuration keys of any plugin, without those that every connector has.
+    /// Returns a plugin's configuration keys, excluding the common connector keys.
     pub fn config_def(&self, name: &str) -> Option<ConfigDef> {
         if let Some((_, connector)) = self.connector(name) {
             return Some(connector.connector().config_def());
@@ -106,7 +106,7 @@ impl Plugins {
     }
 }
 
-/// A plugin by its class name, or by the last part of it.
+/// Looks up a plugin by full or simple class name.
 fn by_class<'a, T>(
     plugins: &'a BTreeMap<&'static str, T>,
     name: &str,

@@ -1,7 +1,8 @@
-//! The plugins that a worker knows, by Kafka's class names and by their short names.
+//! The worker's plugin registry.
 //!
-//! A plugin answers to its full class name (`org.apache.kafka.connect.file.FileStreamSourceConnector`), to the last part
-//! of it (`FileStreamSourceConnector`) and to that without its kind (`FileStreamSource`), as in Kafka.
+//! As in Kafka, a plugin is found by its full class name
+//! (`org.apache.kafka.connect.file.FileStreamSourceConnector`), simple name
+//! (`FileStreamSourceConnector`) or alias (`FileStreamSource`).
 
 mod builtin;
 mod converters;
@@ -19,7 +20,7 @@ use crate::api::{
 
 pub use kind::{AnyConnector, PluginInfo, PluginKind};
 
-/// What REST lists as the version of every plugin that comes with the worker.
+/// The version that REST reports for built-in plugins.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 type Make = Arc<dyn Fn() -> AnyConnector + Send + Sync>;
@@ -34,7 +35,7 @@ pub struct Plugins {
     providers: BTreeMap<&'static str, Arc<dyn ConfigProviderPlugin>>,
     /// Classes that this build lacks, each with the command that adds it.
     missing: BTreeMap<&'static str, String>,
-    /// Whether the input has an end, after which everything must be written.
+    /// Whether the input is finite and all output must be written at its end.
     pub(crate) is_input_finished: bool,
 }
 
@@ -53,7 +54,7 @@ impl Plugins {
         self.converters.insert(class, plugin);
     }
 
-    /// Adds what a crate of plugins has; a plugin of the same class that was there is replaced.
+    /// Adds plugins, replacing any with the same class.
     pub fn add(&mut self, plugins: impl IntoIterator<Item = Plugin>) {
         for plugin in plugins {
             match plugin {
@@ -80,7 +81,7 @@ impl Plugins {
         }
     }
 
-    /// Says that this build lacks a class which the cargo feature `feature` of the binary adds. Who names it gets that answer.
+    /// Registers a class that requires the binary's Cargo feature `feature`, for error messages.
     pub fn add_missing(&mut self, class: &'static str, feature: &'static str) {
         self.add_missing_with_command(class, format!("cargo build --release --features {feature}"));
     }

@@ -3,7 +3,7 @@ use crate::api::Role;
 use crate::config::Config;
 
 #[test]
-fn plugins_answer_to_three_names() {
+fn resolves_full_name_simple_name_and_alias() {
     let plugins = Plugins::builtin();
     let class = "org.apache.kafka.connect.file.FileStreamSourceConnector";
     for name in [class, "FileStreamSourceConnector", "FileStreamSource"] {
@@ -16,7 +16,7 @@ fn plugins_answer_to_three_names() {
 }
 
 #[test]
-fn every_listed_plugin_can_be_made_and_described() {
+fn creates_and_describes_every_listed_plugin() {
     let plugins = Plugins::builtin();
     let none = Config::new();
     for info in plugins.list() {
@@ -54,7 +54,7 @@ fn a_source_writes_the_topic_that_its_transformations_name() {
 }
 
 #[test]
-fn a_converter_with_a_wrong_configuration_is_refused() {
+fn rejects_invalid_converter_configuration() {
     let config = Config::from([("schemas.enable".to_owned(), "maybe".to_owned())]);
     let error = Plugins::builtin().converter("Json", Role::Value, &config).unwrap_err();
     assert!(error.to_string().contains("schemas.enable"), "{error}");

@@ -16,7 +16,7 @@ const MAX_FILE_BYTES: u64 = 1 << 20;
 pub(super) enum Layout {
     /// `${file:path:key}` is a key of a properties file.
     Properties,
-    /// `${dir:path:name}` is all that a file in a folder holds.
+    /// `${dir:path:name}` is the content of a file in a directory.
     Directory,
 }
 
@@ -74,7 +74,7 @@ impl Files {
         let real = real.ok_or_else(|| {
             DataError::new(format!("the file is outside the worker's {ALLOWED_PATHS}"))
         })?;
-        // Opening a pipe would wait for somebody who writes it.
+        // Opening a pipe would block until it has a writer.
         if !real.is_file() {
             return Err(DataError::new("it is not a regular file"));
         }
@@ -88,7 +88,7 @@ impl Files {
         Ok(content)
     }
 
-    /// The path without links; none when it is not allowed, whether or not there is such a file.
+    /// Canonicalizes a path. Returns `None` if it is not allowed, whether or not it exists.
     fn real_path(&self, path: &Path) -> std::io::Result<Option<PathBuf>> {
         if self.allowed.is_empty() {
             return path.canonicalize().map(Some);
@@ -98,7 +98,7 @@ impl Files {
             return Ok(None);
         }
         let real = path.canonicalize()?;
-        // Looked up each time: Kubernetes updates the files of a Secret by pointing links elsewhere.
+        // Resolve each time, since Kubernetes updates Secret files by swapping symlinks.
         let mut allowed = self.allowed.iter().filter_map(|allowed| allowed.canonicalize().ok());
         Ok(allowed.any(|allowed| real.starts_with(allowed)).then_some(real))
     }

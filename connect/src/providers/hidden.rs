@@ -1,4 +1,4 @@
-//! The values that config providers gave, so that their references can be shown in their place.
+//! Redacts config provider values by replacing them with their references.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use crate::config::ConfigProblem;
 const MIN_DISTINCT_BYTES: usize = 4;
 
 tokio::task_local! {
-    /// Those of the task that is running. Its error handler, reporter and log lines all need them.
+    /// The current task's secrets, used by its error handler, reporter and logs.
     static OF_TASK: Hidden;
 }
 
@@ -21,7 +21,7 @@ struct Secret {
     is_exact: bool,
 }
 
-/// The longest first, so that no rest of one stays where another is a part of it.
+/// Secrets sorted longest first, so that one containing another is fully redacted.
 #[derive(Clone, Default)]
 pub(crate) struct Hidden(Arc<[Secret]>);
 
@@ -32,9 +32,9 @@ impl std::fmt::Debug for Hidden {
 }
 
 impl Hidden {
-    /// Of references and their values.
+    /// Takes pairs of reference and value.
     pub(super) fn new(given: Vec<(String, String)>) -> Hidden {
-        /// Of a list, messages quote single items.
+        /// Messages may quote individual list items.
         const MAX_ITEMS: usize = 100;
         let mut secrets = Vec::new();
         for (reference, value) in given {
@@ -62,7 +62,7 @@ impl Hidden {
         Hidden::sorted(self.0.iter().chain(&*other.0).cloned().collect())
     }
 
-    /// Runs a task, in which [`Hidden::of_task`] gives these.
+    /// Runs a task with these secrets available through [`Hidden::of_task`].
     pub(crate) fn around<F: Future>(self, task: F) -> impl Future<Output = F::Output> {
         OF_TASK.scope(self, task)
     }
@@ -71,7 +71,7 @@ impl Hidden {
         OF_TASK.try_with(Hidden::clone).unwrap_or_default()
     }
 
-    /// A message for people. A short value is replaced where it is a word of its own.
+    /// Redacts a message. Short values are replaced only as whole words.
     pub(crate) fn in_message(&self, message: impl std::fmt::Display) -> String {
         self.replace(&message.to_string(), |secret, is_word| {
             is_word || secret.text.len() >= MIN_DISTINCT_BYTES
@@ -95,19 +95,19 @@ impl Hidden {
         problems.into_iter().map(hide).collect()
     }
 
-    /// A value that a connector has made for a task, and that is resolved again. `None` if a part of a secret would stay in it.
+    /// Restores references in a task config value. Returns `None` if part of a secret would remain.
     pub(super) fn in_config(&self, value: &str) -> Option<String> {
         let is_distinct = |secret: &Secret| secret.text.len() >= MIN_DISTINCT_BYTES;
         let stored = self.replace(value, |secret, _| secret.is_exact && is_distinct(secret));
         (self.replace(&stored, |secret, _| is_distinct(secret)) == stored).then_some(stored)
     }
 
-    /// The second argument of `counts` is whether a secret stands as a word of its own.
+    /// The second argument of `counts` is whether the match is a whole word.
     fn replace(&self, mut text: &str, counts: impl Fn(&Secret, bool) -> bool) -> String {
         let mut out = String::with_capacity(text.len());
         while let Some(c) = text.chars().next() {
             let found = self.0.iter().find_map(|secret| {
-                // A text that was through here before stays as it is.
+                // Leave already redacted text unchanged.
                 let is_there = text.strip_prefix(&*secret.reference);
                 is_there.map(|rest| (secret, rest)).or_else(|| {
                     let rest = text.strip_prefix(&secret.text)?;

@@ -1,11 +1,12 @@
-//! Config providers: a configuration names a value as `${provider:path:key}` and does not hold it.
+//! Config providers, which resolve `${provider:path:key}` references.
 //!
-//! * `reference`: finds references in a text; `resolve`: replaces them; `unresolve`: puts them back.
-//! * `env`, `files`: the providers that come with the worker.
-//! * `hidden`: keeps what they gave out of messages.
+//! * `reference`: finds references in a text; `resolve`: replaces them; `unresolve`: puts them
+//!   back.
+//! * `env`, `files`: built-in providers.
+//! * `hidden`: redacts resolved values in messages.
 //!
-//! Invariant: a resolved configuration is given to a plugin and to nobody else. What comes back from it, task configurations and
-//! messages, has the references in the place of the values again.
+//! Invariant: only plugins see resolved configurations. References are restored in the task configs
+//! and messages that they return.
 
 mod env;
 mod files;

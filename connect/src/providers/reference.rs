@@ -2,14 +2,14 @@
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Reference<'a> {
-    /// All of it, with `${` and `}`.
+    /// The full reference, including `${` and `}`.
     pub text: &'a str,
     pub provider: &'a str,
     pub path: &'a str,
     pub key: &'a str,
 }
 
-/// The references in a text, each with the byte at which it begins. `${topic}` is none.
+/// Returns the references in `text` with their byte offsets. `${topic}` is not a reference.
 pub(super) fn references(text: &str) -> impl Iterator<Item = (usize, Reference<'_>)> {
     let mut end = 0;
     text.split_inclusive('}').filter_map(move |piece| {

@@ -12,26 +12,26 @@ use crate::plugins::Plugins;
 /// The worker's key that lists the names of its providers.
 pub(crate) const PROVIDERS: &str = "config.providers";
 
-/// Most references in one configuration, and most bytes that they may stand for.
+/// Limits on the number of references per configuration and their resolved size.
 const MAX_REFERENCES: usize = 1000;
 const MAX_RESOLVED_BYTES: usize = 4 << 20;
 
-/// The providers of a worker, by the names that its properties give them.
+/// A worker's providers, by configured name.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Providers {
     by_name: BTreeMap<String, Arc<dyn ConfigProvider>>,
-    /// What they gave for the worker's own properties, which tasks use too.
+    /// Values resolved in the worker's properties, which tasks also use.
     of_worker: Hidden,
 }
 
-/// A configuration with values in the place of its references.
+/// A configuration with its references resolved.
 pub(crate) struct Resolved {
     pub config: Config,
     pub hidden: Hidden,
 }
 
 impl Providers {
-    /// The providers that a worker's properties name, and these properties resolved by them.
+    /// Creates the worker's providers and resolves its properties with them.
     pub(crate) fn of_worker(
         plugins: &Plugins,
         properties: Config,
@@ -55,7 +55,8 @@ impl Providers {
         Ok((providers, resolved))
     }
 
-    /// The values that name a provider which this worker lacks, but for those that are `stored` already: they may be plain text.
+    /// Reports references to unknown providers. Already `stored` values are exempt, since they may
+    /// be literal text.
     pub(crate) fn missing(&self, config: &Config, stored: Option<&Config>) -> Vec<ConfigProblem> {
         let problem = |(key, text): (&String, &String)| {
             let mut named = references(text).map(|(_, reference)| reference.provider);
@@ -76,8 +77,8 @@ impl Providers {
         all.any(|(_, reference)| self.by_name.contains_key(reference.provider))
     }
 
-    /// Blocks. The problems are the references for which their provider has nothing. Text that names no provider of this worker
-    /// stays as it is.
+    /// Resolves references, reporting those without a value. References to unknown providers are
+    /// left unchanged. Blocks.
     pub(crate) fn resolve(&self, config: &Config) -> Result<Resolved, Vec<ConfigProblem>> {
         let (mut resolved, mut problems) = (Config::new(), Vec::new());
         let mut given = Vec::new();
@@ -93,7 +94,7 @@ impl Providers {
         Ok(Resolved { config: resolved, hidden: Hidden::new(given).and(&self.of_worker) })
     }
 
-    /// As [`Providers::resolve`], on a thread that may block, for what is about to run.
+    /// Runs [`Providers::resolve`] on a blocking thread, for a job about to start.
     pub(crate) async fn resolve_apart(
         &self,
         config: &Arc<Config>,
@@ -131,7 +132,7 @@ impl Providers {
     }
 }
 
-/// Without blanks and line ends around it: connectors trim what they read, and a task must get the same value as its connector.
+/// Trims the value, because connectors trim theirs and tasks must see the same value.
 fn get(
     provider: &dyn ConfigProvider,
     Reference { text, path, key, .. }: Reference,

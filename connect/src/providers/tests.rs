@@ -26,7 +26,7 @@ fn providers(allowed: &Path) -> Providers {
 }
 
 #[test]
-fn values_come_from_where_the_worker_allows() {
+fn reads_only_allowed_locations() {
     let dir = tempfile::tempdir().unwrap();
     let open = dir.path().join("open");
     std::fs::create_dir(&open).unwrap();
@@ -60,7 +60,7 @@ fn values_come_from_where_the_worker_allows() {
 }
 
 #[test]
-fn a_provider_that_is_set_up_wrongly_is_refused() {
+fn rejects_misconfigured_provider() {
     let class = ("config.providers.a.class", "FileConfigProvider");
     for more in [
         &[][..],
@@ -74,7 +74,7 @@ fn a_provider_that_is_set_up_wrongly_is_refused() {
 }
 
 #[test]
-fn references_take_the_place_of_values_again() {
+fn restores_references() {
     let given = [("${a:pass}", "s3\"cret\n"), ("${a:count}", "1")];
     let hidden = Hidden::new(given.map(|(r, v)| (r.to_owned(), v.to_owned())).into());
     let message = hidden.in_message(format!("xs3\"cret or {:?}: 1 of 12", "s3\"cret"));
@@ -106,14 +106,14 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Default::default() })]
 
     #[test]
-    fn a_reference_is_found_where_it_stands(before in "[é${}:]{0,6}", after in "[é${}:]{0,6}") {
+    fn finds_reference_positions(before in "[é${}:]{0,6}", after in "[é${}:]{0,6}") {
         let text = format!("{before}${{a:b:c}}{after}");
         let found: Vec<_> = reference::references(&text).map(|(at, one)| (at, one.path, one.key)).collect();
         prop_assert_eq!(found, [(before.len(), "b", "c")]);
     }
 
     #[test]
-    fn an_escaped_property_reads_back(key in "[aé =:#\\\\]{1,6}", value in "[aé =:#\\\\]{0,6}") {
+    fn escaped_property_round_trips(key in "[aé =:#\\\\]{1,6}", value in "[aé =:#\\\\]{0,6}") {
         let escape = |text: &str| text.replace('\\', "\\\\").replace(' ', "\\ ").replace('=', "\\=").replace(':', "\\:").replace('#', "\\#");
         let pairs = crate::config::properties::parse(format!("{} = {}", escape(&key), escape(&value)).into());
         prop_assert_eq!(pairs.unwrap(), config(&[(&key, &value)]));

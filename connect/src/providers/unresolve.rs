@@ -1,4 +1,4 @@
-//! Puts references back into the configurations that a connector makes for its tasks.
+//! Restores references in generated task configurations.
 
 use super::reference::has_reference;
 use super::resolve::Resolved;
@@ -6,8 +6,8 @@ use crate::api::ConnectError;
 use crate::config::Config;
 
 impl Resolved {
-    /// A task's configuration as it is stored: with the references of `written`, the connector's, for what was resolved.
-    /// It is refused if it holds a part of a value, for which no reference stands.
+    /// Replaces resolved values in `task` with the references from the connector's `written`
+    /// config. Fails if part of a secret would remain.
     pub(crate) fn unresolve(&self, written: &Config, task: Config) -> Result<Config, ConnectError> {
         let plain = written.values().filter(|text| !has_reference(text));
         let plain: std::collections::HashSet<&str> =
@@ -17,7 +17,7 @@ impl Resolved {
             {
                 return Ok((key, same.clone()));
             }
-            // What a person wrote out is like a secret only by chance.
+            // A literal from the user matches a secret only by coincidence.
             if value.split(',').all(|item| plain.contains(item.trim())) {
                 return Ok((key, value));
             }

@@ -1,4 +1,4 @@
-//! Which right on the worker's group each request needs, when the API has logins.
+//! Authorization of REST requests against the worker's group.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use http_login::{Access, Denied, Operation};
 
 use super::RestError;
 
-/// The logins of a worker's ports.
+/// Access control for a worker's ports.
 #[derive(Debug)]
 pub(crate) struct GroupAccess {
     pub(crate) access: Access,
@@ -20,7 +20,7 @@ pub(crate) struct GroupAccess {
 }
 
 impl GroupAccess {
-    /// Puts the login in front of an API.
+    /// Wraps an API with authentication and authorization.
     pub(super) fn protect(self: &Arc<Self>, api: Router) -> Router {
         api.layer(from_fn_with_state(Arc::clone(self), admit))
     }
@@ -41,7 +41,8 @@ async fn admit(State(access): State<Arc<GroupAccess>>, request: Request, next: N
     }
 }
 
-/// `None` for probes and metrics. Read on the group gives no more than Describe, since consumers often have it on all groups.
+/// Returns the required operation, or `None` for probes and metrics. Read grants no more than
+/// Describe, since consumers often have it on all groups.
 fn needed(method: &Method, uri: &Uri) -> Option<Operation> {
     if !matches!(*method, Method::GET | Method::HEAD) {
         return Some(Operation::AlterConfigs);
@@ -68,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn configurations_and_changes_need_rights_of_their_own() {
+    fn configs_and_changes_require_separate_permissions() {
         let (look, change) = (Some(Operation::Describe), Some(Operation::AlterConfigs));
         let read = Some(Operation::DescribeConfigs);
         for (request, expected) in [

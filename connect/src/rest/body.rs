@@ -16,7 +16,7 @@ pub(super) fn object(body: &Bytes) -> Result<Map<String, Json>, RestError> {
     }
 }
 
-/// A configuration: text by key. Numbers and booleans are taken as their text; a null is refused.
+/// Parses a configuration. Converts numbers and booleans to strings and rejects null.
 pub(super) fn config(object: Map<String, Json>) -> Result<Config, RestError> {
     let (config, problems) = config_and_nulls(object)?;
     if problems.is_empty() { Ok(config) } else { Err(HerderError::InvalidConfig(problems).into()) }
@@ -43,7 +43,7 @@ pub(super) fn config_and_nulls(
     Ok((config, problems))
 }
 
-/// A change of a configuration: null removes a key.
+/// Parses a configuration patch, in which null removes a key.
 pub(super) fn patch(object: Map<String, Json>) -> Result<Vec<(String, Option<String>)>, RestError> {
     object.into_iter().map(|(key, value)| Ok((key.clone(), text(&key, value)?))).collect()
 }
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn scalars_are_text_and_everything_else_is_refused() {
+    fn stringifies_scalars_and_rejects_other_values() {
         let config = parse(r#"{"tasks.max":2,"on":true,"file":"a"}"#).unwrap();
         assert_eq!(config["tasks.max"], "2");
         assert_eq!(config["on"], "true");

@@ -20,7 +20,7 @@ use crate::herder::{
 
 type Result<T> = std::result::Result<T, RestError>;
 
-/// All connectors: their names, or with `?expand=status&expand=info` a map of what is asked for.
+/// Lists connector names, or details with `?expand=status&expand=info`.
 pub(super) async fn list(
     State(herder): State<Herder>,
     RawQuery(query): RawQuery,
@@ -35,7 +35,7 @@ pub(super) async fn list(
     let mut all = Map::new();
     for name in names {
         let mut one = Map::new();
-        // A connector may go, or have no status yet, while the list is made.
+        // A connector may be deleted concurrently or have no status yet.
         if status && let Ok(status) = herder.status(&name) {
             one.insert("status".to_owned(), json!(status));
         }

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::herder::HerderError;
 
-/// A status code and a sentence.
+/// An HTTP status and error message.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct RestError {
@@ -16,7 +16,7 @@ pub struct RestError {
 }
 
 impl RestError {
-    /// A status code in the words of Kafka Connect's web server.
+    /// Creates an error with Kafka Connect's default message for `status`.
     pub fn of(status: StatusCode) -> RestError {
         let reason = match status {
             StatusCode::PAYLOAD_TOO_LARGE => "Request Entity Too Large",
@@ -65,7 +65,7 @@ pub(super) async fn method_not_allowed() -> RestError {
     RestError::of(StatusCode::METHOD_NOT_ALLOWED)
 }
 
-/// Gives an error that a handler never saw, such as a body that is too long, the form of all others.
+/// Converts errors raised outside handlers, such as an oversized body, to JSON.
 pub(super) async fn as_json(response: Response) -> Response {
     let status = response.status();
     let type_ = response.headers().get(header::CONTENT_TYPE);

@@ -1,7 +1,7 @@
-//! Keeps web pages from using the API of a worker that their visitor can reach.
+//! Protects the API from cross-site browser requests.
 //!
-//! Beside what [`http_server::Guard`] checks: pages that `access.control.allow.origin` names get the headers that browsers ask
-//! for, and bodies are JSON, which a page cannot send without asking first.
+//! In addition to the [`http_server::Guard`] checks, sends CORS headers to origins in
+//! `access.control.allow.origin` and requires JSON bodies, which force a preflight.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -16,11 +16,11 @@ use http_server::Forbidden;
 use super::RestError;
 use crate::config::WorkerSettings;
 
-/// What a worker's API answers to.
+/// The cross-site request policy of a worker's API.
 #[derive(Debug)]
 pub struct Guard {
     requests: http_server::Guard,
-    /// The methods that pages of allowed origins may use, separated by commas.
+    /// Comma-separated methods allowed for cross-origin requests.
     methods: String,
 }
 
@@ -31,7 +31,7 @@ impl Guard {
         Guard { requests, methods: settings.allowed_methods.join(",") }
     }
 
-    /// Puts the guard in front of an API.
+    /// Wraps an API with the guard.
     pub fn protect(self, api: Router) -> Router {
         api.layer(from_fn_with_state(Arc::new(self), answer))
     }

@@ -1,4 +1,4 @@
-//! What workers of a group ask each other.
+//! Internal endpoints for inter-worker requests.
 
 use axum::Json;
 use axum::body::Bytes;
@@ -12,7 +12,7 @@ use crate::config::Config;
 use crate::herder::cluster::{Forward, Signature};
 use crate::herder::{Herder, HerderError, TaskId};
 
-/// The herder, for a request that another worker may have to answer. It passes it on as often as `?forward=` allows.
+/// A herder handle that forwards requests as far as `?forward=` allows.
 pub(super) struct Forwarding(pub(super) Herder);
 
 impl FromRequestParts<Herder> for Forwarding {
@@ -29,8 +29,8 @@ impl FromRequestParts<Herder> for Forwarding {
     }
 }
 
-/// The herder for a configuration. One that a worker has signed comes from the program that this worker is part of, and is
-/// taken as [`Herder::put_config`] takes it there.
+/// Selects the herder handle for a config write. A signed request comes from a worker's embedding
+/// program, and is treated like its call to [`Herder::put_config`].
 pub(super) fn for_sender(
     herder: Herder,
     headers: &HeaderMap,
@@ -47,7 +47,7 @@ pub(super) fn for_sender(
     }
 }
 
-/// Whether a worker has signed the request. If none has, that is an error where the group's protocol has signatures.
+/// Returns whether a worker signed the request. Fails if a required signature is missing.
 fn check_signature(herder: &Herder, headers: &HeaderMap, body: &[u8]) -> Result<bool, RestError> {
     let started = herder.started()?;
     match started.peers.keys.verify(body, Signature::from_headers(headers).as_ref()) {
@@ -56,7 +56,7 @@ fn check_signature(herder: &Herder, headers: &HeaderMap, body: &[u8]) -> Result<
     }
 }
 
-/// The worker that runs a connector hands in the configurations of its tasks.
+/// Accepts task configs from the connector's worker.
 pub(super) async fn put_task_configs(
     Forwarding(herder): Forwarding,
     Path(name): Path<String>,
@@ -73,7 +73,7 @@ pub(super) async fn put_task_configs(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// An exactly-once source task has the producers of earlier ones fenced before it starts.
+/// Fences previous producers before an exactly-once source task starts.
 pub(super) async fn fence(
     Forwarding(herder): Forwarding,
     Path(name): Path<String>,
@@ -85,7 +85,7 @@ pub(super) async fn fence(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// What a source task on this worker has left to do; null if nothing. Not in Kafka.
+/// Returns a local source task's remaining work, or null. Not in Kafka.
 pub(super) async fn progress(
     Forwarding(herder): Forwarding,
     Path((name, task)): Path<(String, u32)>,

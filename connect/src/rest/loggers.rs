@@ -37,7 +37,7 @@ pub(super) async fn put(
     })?;
     let level = Level::parse(&named)
         .ok_or_else(|| RestError::not_found(format!("invalid log level '{named}'.")))?;
-    // As in Kafka, what is no scope stands for this worker.
+    // As in Kafka, an unknown scope means this worker.
     if query.get("scope").is_some_and(|scope| scope.eq_ignore_ascii_case("cluster")) {
         loggers::check()?;
         herder.set_cluster_level(&name, level).await?;

@@ -1,7 +1,8 @@
 //! The REST API, compatible with Kafka Connect 4.x.
 //!
-//! Every answer is JSON; an error is `{"error_code":…,"message":…}` with the same status code, for unknown paths and
-//! methods too. Secrets are hidden in whatever is read. [`Guard`] keeps web pages out, and `access` those without a right.
+//! All responses are JSON. Errors, including unknown paths and methods, are
+//! `{"error_code":…,"message":…}` with a matching status. Secrets are redacted. [`Guard`] blocks
+//! cross-site requests, and `access` unauthorized ones.
 
 mod access;
 mod body;
@@ -26,10 +27,10 @@ pub use error::RestError;
 pub use guard::Guard;
 pub(crate) use ports::Ports;
 
-/// Longest body of a request, in bytes.
+/// Maximum request body size.
 const MAX_BODY_BYTES: usize = 4 << 20;
 
-/// The API of a worker.
+/// Builds a worker's REST router.
 pub fn router(herder: Herder) -> Router {
     let api = Router::new()
         .route("/", get(root::root))
@@ -70,7 +71,7 @@ fn connectors() -> Router<Herder> {
         )
 }
 
-/// What Kafka Connect can serve on a port of its own.
+/// Routes that can be served on a separate admin port.
 fn admin() -> Router<Herder> {
     Router::new()
         .route("/admin/loggers", get(loggers::list))
@@ -78,7 +79,7 @@ fn admin() -> Router<Herder> {
         .route("/admin/loggers/{name}", get(loggers::get).put(loggers::put))
 }
 
-/// Gives every answer of an API its form.
+/// Applies the common response format.
 fn finish(api: Router<Herder>, herder: Herder) -> Router {
     api.fallback(error::not_found)
         .method_not_allowed_fallback(error::method_not_allowed)

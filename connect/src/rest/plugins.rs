@@ -29,7 +29,7 @@ pub(super) async fn list(
     Json(plugins.chain(further).map(shown).collect())
 }
 
-/// The keys of a plugin; a connector's own and those that every connector has.
+/// Returns a plugin's keys, including the common keys for connectors.
 pub(super) async fn config(
     State(herder): State<Herder>,
     Path(plugin): Path<String>,

@@ -16,10 +16,10 @@ use crate::config::WorkerSettings;
 use crate::herder::Herder;
 use crate::worker::WorkerConfig;
 
-/// What the clients of a port may take: people's tools and the operator, which keep a few connections open.
+/// Per-port limits, sized for admin tools and the operator, which use few connections.
 const LIMITS: Limits = Limits { connections: 256, request_timeout: Duration::from_secs(30) };
 
-/// What all ports of a worker have in front of their routes.
+/// Middleware shared by all of a worker's ports.
 #[derive(Debug)]
 pub(crate) struct Ports {
     advertised_url: Option<String>,
@@ -62,8 +62,8 @@ impl Ports {
         http_login::serve(access, listener, api, LIMITS, stop)
     }
 
-    /// Serves `/admin` on the ports that `admin.listeners` names until `stop`. A port that cannot be opened is left out: the
-    /// connectors do not need it.
+    /// Serves `/admin` on `admin.listeners` until `stop`. Skips ports that cannot be bound, since
+    /// connectors do not need them.
     pub(crate) async fn serve_admin(&self, herder: &Herder, stop: &CancellationToken) {
         for url in self.settings.admin_listeners.iter().flatten() {
             let address = match url.strip_prefix("https://").filter(|_| self.access.is_some()) {

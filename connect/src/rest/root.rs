@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::RestError;
 use crate::herder::{Herder, HerderError};
 
-/// The version of Kafka whose API this is. Tools read it to know what they may ask for.
+/// The reported Kafka version, which tools use for feature detection.
 const KAFKA_VERSION: &str = "4.3.1";
 
 /// `ServerInfo`.
@@ -35,7 +35,7 @@ pub(super) async fn health(State(herder): State<Herder>) -> (StatusCode, Json<Va
     (code, Json(json!({ "status": status, "message": message })))
 }
 
-/// Empty while the worker has not started: monitoring shall not take that for a failure.
+/// Returns an empty body during startup, so that scrapes do not fail.
 pub(super) async fn metrics(State(herder): State<Herder>) -> impl IntoResponse {
     const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
     let text = herder.metrics().unwrap_or_else(|_| "# EOF\n".to_owned());

@@ -1,14 +1,14 @@
-//! Where Kafka has put a source's records, for a task that asks: `SourceTask::acknowledged`.
+//! Kafka offsets of produced records, for `SourceTask::acknowledged`.
 
 use std::sync::Arc;
 
 use client::Deliveries;
 use parking_lot::Mutex;
 
-/// The offset of a record that Kafka has, at a place that is not known. Kafka's producer has the same number for it.
+/// Marks a written record whose offset is unknown, as in Kafka's producer.
 const UNKNOWN_OFFSET: i64 = -1;
 
-/// What the task has not got yet, one element for each record of its polls.
+/// Acknowledgements not yet delivered to the task, one per polled record.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Acknowledgements(Arc<Mutex<Vec<Option<i64>>>>);
 
@@ -26,7 +26,7 @@ impl Acknowledgements {
     }
 }
 
-/// The offsets of records that the producer is done with. If one of them has failed, none is known.
+/// Returns the offsets of completed deliveries. If any failed, all are unknown.
 pub(super) async fn offsets_of(deliveries: &Deliveries) -> Vec<i64> {
     match tokio::task::unconstrained(deliveries.written()).await {
         Ok(written) => written.iter().map(|record| record.offset).collect(),

@@ -1,16 +1,16 @@
-//! The bytes that the buffers of all tasks of a worker share.
+//! The buffer memory budget shared by a worker's tasks.
 //!
-//! No task ever waits for another one. Each may hold a part of what the others leave free, and above that it waits for its own
-//! records alone. So a task that is stuck leaves room, and nothing can deadlock.
+//! Tasks never wait for each other. Each may use a fraction of the free memory, and beyond that
+//! waits only for its own records. A stuck task thus cannot starve others or cause a deadlock.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 
-/// What a task may hold also when the budget is used up.
+/// Minimum allowance, even when the budget is exhausted.
 pub(super) const MIN_SHARE_BYTES: usize = 64 << 10;
 
-/// The allowance of a producer follows the budget, so it may have a large part of what is free.
+/// A producer's allowance adapts to the budget, so it may take a large share.
 const PRODUCER_DIVISOR: usize = 2;
 
 /// A consumer needs only a few fetches ahead.
@@ -33,14 +33,14 @@ impl Budget {
         self.held.load(Relaxed)
     }
 
-    /// The share of one more task.
+    /// Creates a share for a new task.
     pub(super) fn share(self: &Arc<Self>) -> Share {
         self.tasks.fetch_add(1, Relaxed);
         Share { budget: Arc::clone(self), held: 0 }
     }
 }
 
-/// What one task holds. Dropping it returns that to the budget.
+/// One task's memory usage, released on drop.
 #[derive(Debug)]
 pub(super) struct Share {
     budget: Arc<Budget>,
@@ -52,7 +52,7 @@ impl Share {
         self.held
     }
 
-    /// From now on the task holds so many bytes.
+    /// Sets the task's current usage.
     pub(super) fn hold(&mut self, bytes: usize) {
         let before = std::mem::replace(&mut self.held, bytes);
         match bytes.checked_sub(before) {
@@ -93,7 +93,7 @@ mod tests {
     const TOTAL: usize = 256 << 20;
 
     #[test]
-    fn a_task_that_was_stuck_first_leaves_room_for_a_hundred_others() {
+    fn stuck_task_does_not_starve_a_hundred_others() {
         let budget = Budget::new(TOTAL);
         let mut stuck = budget.share();
         stuck.hold(stuck.for_producer());
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn tasks_that_come_and_go_stay_within_the_budget_and_return_everything() {
+    fn task_churn_respects_budget_and_releases_everything() {
         for seed in 0..20 {
             let mut random = fastrand::Rng::with_seed(seed);
             let budget = Budget::new(TOTAL);

@@ -1,4 +1,5 @@
-//! Waits for the acknowledgements of a source task's records, in order, and commits the offsets after them.
+//! Waits for the acknowledgements of a source task's records, in order, and commits the offsets
+//! after them.
 
 mod taking;
 
@@ -19,7 +20,7 @@ use crate::api::{ConnectError, OffsetMap};
 use crate::kafka::OffsetStore;
 use taking::End;
 
-/// A record that was handed to the producer, or given up (then there is no delivery to wait for).
+/// A record that was sent to the producer, or skipped and therefore has no delivery.
 #[derive(Debug)]
 pub struct Submitted {
     pub delivery: Option<Delivery>,
@@ -28,24 +29,25 @@ pub struct Submitted {
     pub offset: OffsetMap,
 }
 
-/// Commits for one task.
+/// The offset committer of one task.
 #[derive(Debug)]
 pub struct Committer {
     pub connector: String,
     pub offsets: OffsetStore,
     pub errors: Arc<ErrorHandler>,
     pub progress: Arc<Progress>,
-    /// Commits are at least so far apart, and no acknowledged record waits longer for one. The first, and one after a pause, come
-    /// as soon as the task has nothing more to hand over: a worker that dies soon has little to read again.
+    /// Minimum time between commits, and maximum commit delay of an acknowledged record. The first
+    /// commit, and the first after a quiet period, happen as soon as the task is idle, to minimize
+    /// rereads after a crash.
     pub flush_interval: Duration,
 }
 
 impl Committer {
-    /// Runs until the task has handed everything over. `commits` counts the commits.
+    /// Runs until the task has submitted all records. `commits` counts the commits.
     ///
     /// # Errors
-    /// When a record was not written and errors are not tolerated, or the last offsets could not be committed. What was
-    /// acknowledged before a failure is committed all the same.
+    /// If a write failure is not tolerated or the final commit fails. Records acknowledged before a
+    /// failure are still committed.
     pub async fn run(
         self,
         submitted: mpsc::Receiver<Submitted>,
@@ -54,7 +56,8 @@ impl Committer {
         self.run_until(&CancellationToken::new(), submitted, commits).await
     }
 
-    /// As [`Committer::run`]. What is not acknowledged when `abandoned` is cancelled is not committed, and is read again.
+    /// As [`Committer::run`]. What is not acknowledged when `abandoned` is cancelled is not
+    /// committed, and is read again.
     pub(super) async fn run_until(
         self,
         abandoned: &CancellationToken,
@@ -62,7 +65,7 @@ impl Committer {
         commits: watch::Sender<u64>,
     ) -> Result<(), ConnectError> {
         let mut pending = Pending::default();
-        // When the next commit may be, if the task has nothing more to hand over.
+        // Earliest time of the next commit if the task is idle.
         let mut not_before = Instant::now();
         let result = loop {
             let next = match pending.since {
@@ -84,7 +87,7 @@ impl Committer {
             }
             let is_due = |since| Instant::now() >= not_before.max(since + self.flush_interval);
             if is_idle || pending.since.is_some_and(is_due) {
-                // What could not be committed is committed with what comes next.
+                // Failed offsets are retried with the next commit.
                 if let Err(error) = self.flush(&mut pending, &commits).await {
                     tracing::warn!(connector = self.connector, %error, "trying again");
                 }

@@ -1,4 +1,4 @@
-//! Converts records of a task: those that cannot be converted go to the error handler.
+//! Converts a task's records, passing failures to the error handler.
 
 mod stages;
 
@@ -13,7 +13,7 @@ use crate::api::{ConnectError, ConnectRecord, Header, RawRecord, SinkRecord};
 use crate::config::Config;
 use crate::config::connector::{HEADER_CONVERTER, KEY_CONVERTER, VALUE_CONVERTER};
 
-/// The classes of a task's converters and of the task, for messages about errors.
+/// Converter and task class names, for error messages.
 #[derive(Clone, Debug)]
 pub struct Classes {
     key: String,
@@ -44,7 +44,7 @@ impl Classes {
     }
 }
 
-/// From Connect's values to Kafka's bytes.
+/// Converts Connect values to Kafka records.
 #[derive(Clone, Debug)]
 pub struct SourceConversion {
     pub converters: Converters,
@@ -53,10 +53,10 @@ pub struct SourceConversion {
 }
 
 impl SourceConversion {
-    /// `None` for a record that was given up.
+    /// Converts a record. Returns `None` if it was skipped.
     ///
     /// # Errors
-    /// When errors are not tolerated, or a converter cannot reach what it fetches from.
+    /// If an error is not tolerated, or a converter's registry is unreachable.
     pub async fn convert(
         &self,
         record: &ConnectRecord,
@@ -88,7 +88,7 @@ impl SourceConversion {
     }
 }
 
-/// From Kafka's bytes to Connect's values.
+/// Converts Kafka records to Connect values.
 #[derive(Clone, Debug)]
 pub struct SinkConversion {
     pub converters: Converters,
@@ -97,10 +97,10 @@ pub struct SinkConversion {
 }
 
 impl SinkConversion {
-    /// `None` for a record that was given up.
+    /// Converts a record. Returns `None` if it was skipped.
     ///
     /// # Errors
-    /// When errors are not tolerated, or a converter cannot reach what it fetches from.
+    /// If an error is not tolerated, or a converter's registry is unreachable.
     pub async fn convert(
         &self,
         partition: TopicPartition,
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_converter_is_called_as_often_as_the_error_handler_alone_calls_it() {
+    async fn converter_call_count_matches_error_handler_attempts() {
         let (converters, errors, classes) = parts(sink_def(), "all");
         for (retry_timeout, failures) in [(None, 0), (None, 2), (Some(Duration::ZERO), 1)] {
             let retry_delay_max = Duration::from_millis(1);
@@ -241,7 +241,7 @@ mod tests {
         }
     }
 
-    /// They are made and moved for each record.
+    /// These futures are created and moved for every record.
     #[test]
     fn the_futures_of_a_record_are_small() {
         let (converters, errors, classes) = parts(sink_def(), "all");

@@ -1,4 +1,4 @@
-//! Which converters a task uses: the connector's own, or the worker's.
+//! Selects a task's converters from the connector or worker configuration.
 
 use std::sync::Arc;
 
@@ -27,7 +27,8 @@ fn named(settings: &WorkerSettings, connector: &Config, key: &str) -> (String, C
     }
 }
 
-/// A connector that defines a converter's key with a default gets that converter, and not the worker's.
+/// A connector that defines a converter's key with a default gets that converter, and not the
+/// worker's.
 pub(super) fn add_defaults(def: &ConfigDef, connector: &mut Config) {
     for key in [KEY_CONVERTER, VALUE_CONVERTER, HEADER_CONVERTER] {
         if let Some(class) = def.key(key).and_then(|key| key.default.clone().flatten()) {
@@ -38,7 +39,7 @@ pub(super) fn add_defaults(def: &ConfigDef, connector: &mut Config) {
 
 impl Converters {
     /// # Errors
-    /// Every key whose converter does not exist or does not take its configuration.
+    /// Returns a problem for each unknown or misconfigured converter.
     pub fn make(
         plugins: &Plugins,
         settings: &WorkerSettings,
@@ -94,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn every_wrong_converter_is_named() {
+    fn reports_every_invalid_converter() {
         let settings = WorkerSettings::new(Config::new()).unwrap();
         let connector = config(&[
             ("key.converter", "Avro"),

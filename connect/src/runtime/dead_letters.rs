@@ -1,4 +1,4 @@
-//! The dead-letter topic of a connector: the records that it could not handle, as they were.
+//! The dead-letter topic, which receives a connector's failed records unchanged.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::api::{ConnectError, SourceRecord};
 use crate::kafka::TopicSpec;
 use connect_group::TaskId;
 
-/// Dead letters that may wait to be acknowledged; the next one waits for them.
+/// Maximum number of unacknowledged dead letters before sending waits.
 const MAX_PENDING: usize = 1000;
 
 /// Writes dead letters.
@@ -22,21 +22,21 @@ const MAX_PENDING: usize = 1000;
 pub struct DeadLetters {
     producer: Producer,
     topic: Str,
-    /// How the topic is created, until it is known to exist.
+    /// Topic creation settings, cleared once the topic is known to exist.
     to_create: Mutex<Option<(Client, TopicSpec)>>,
     context_headers: bool,
     pending: Mutex<VecDeque<Pending>>,
     /// One flush at a time.
     flushing: tokio::sync::Mutex<()>,
-    /// Why the record that a source is handling was given up.
+    /// Error headers of the source record being skipped.
     refusal: Mutex<Option<Vec<Header>>>,
 }
 
-/// A letter that may not be written yet.
+/// An unacknowledged dead letter.
 #[derive(Clone, Debug)]
 struct Pending {
     delivery: Delivery,
-    /// For the letter that replaces it if the topic refuses it; none for a letter without a record.
+    /// The fallback if the topic rejects the letter. `None` if the letter is already a summary.
     about: Option<Summary>,
 }
 
@@ -54,7 +54,7 @@ impl DeadLetters {
         }
     }
 
-    /// The same, with a topic that [`DeadLetters::create_topic`] creates.
+    /// Sets the topic for [`DeadLetters::create_topic`] to create.
     pub(super) fn creating(self, client: &Client, spec: TopicSpec) -> DeadLetters {
         DeadLetters { to_create: Mutex::new(Some((client.clone(), spec))), ..self }
     }
@@ -69,8 +69,9 @@ impl DeadLetters {
         Ok(())
     }
 
-    /// Sends a record on; it is written when [`DeadLetters::flush`] says so. A record that the topic never takes, such as one
-    /// that is too large, is left out of its letter. Of a source's record only the error is kept: its task has the record.
+    /// Queues a dead letter, which [`DeadLetters::flush`] confirms. Omits records that the topic
+    /// cannot accept, such as oversized ones. For sources, stores only the error, since the task
+    /// holds the record.
     ///
     /// # Errors
     /// When it cannot be sent: the record would be lost.
@@ -91,7 +92,8 @@ impl DeadLetters {
         self.send_letter(Letter::new(&self.topic, raw, summary, self.context_headers)).await
     }
 
-    /// The letter of the record that a source is handling, if that was given up and not merely filtered out.
+    /// Returns the current source record's dead letter, if it failed rather than being filtered
+    /// out.
     pub(super) fn take_letter(&self, record: &SourceRecord) -> Option<Letter> {
         let context = self.refusal.lock().take()?;
         let (raw, summary) = source_letter::describe(record, context);
@@ -112,7 +114,7 @@ impl DeadLetters {
         }
     }
 
-    /// Sends a letter again after an error, if that was about the record in it.
+    /// Resends a dead letter without its record, if the record caused the error.
     async fn send_without_record(
         &self,
         about: Option<Summary>,
@@ -129,8 +131,8 @@ impl DeadLetters {
         Ok(())
     }
 
-    /// Waits until every dead letter is acknowledged; only then may the offsets of their records be committed. If it is dropped, the
-    /// next call waits for the rest.
+    /// Waits until all dead letters are acknowledged, which must precede committing their offsets.
+    /// Cancel safe.
     ///
     /// # Errors
     /// When one of them was not written.

@@ -1,4 +1,4 @@
-//! What a task is given, and what it reports.
+//! Task specifications and events.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use connect_group::TaskId;
 /// Identifies one run of a connector or task.
 pub type Epoch = u64;
 
-/// What a task runs with.
+/// The configuration of a task.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TaskSpec {
     pub connector: Arc<Config>,
@@ -26,13 +26,13 @@ pub struct TopicUse {
     pub discovered_ms: i64,
 }
 
-/// Takes what tasks report.
+/// A receiver of task events.
 pub trait TaskListener: std::fmt::Debug + Send + Sync {
-    /// Returns once the event is queued behind the earlier ones, or nobody listens any more.
+    /// Returns once the event is queued in order, or the receiver is closed.
     fn report(&self, event: TaskEvent) -> BoxFuture<'_, ()>;
 }
 
-/// What a task reports.
+/// An event reported by a task.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TaskEvent {
     Running {
@@ -48,14 +48,14 @@ pub enum TaskEvent {
         id: TaskId,
         epoch: Epoch,
     },
-    /// What the running task waits for.
+    /// The running task's wait reason changed.
     Note {
         id: TaskId,
         epoch: Epoch,
         note: Option<String>,
     },
     TopicUsed(TopicUse),
-    /// The task failed a while ago with an error that may pass.
+    /// The restart delay after a retriable failure has elapsed.
     RestartDue {
         id: TaskId,
     },

@@ -1,14 +1,18 @@
-//! Exactly-once sources (KIP-618): a task writes its records, its dead letters and its offsets in the same transactions.
+//! Exactly-once sources (KIP-618): a task writes its records, its dead letters and its offsets in
+//! the same transactions.
 //!
-//! * `boundary`: when a transaction ends. `writer`, `letters`: what goes into it. `uncommitted`: what the task learns after it.
-//! * `checks`: which configurations are refused.
+//! * `boundary`: transaction boundaries. `writer`, `letters`: transaction contents. `uncommitted`:
+//!   acknowledgements.
+//! * `checks`: configuration validation.
 //!
-//! The order at the start is what makes it safe:
+//! Safety depends on the startup order:
 //!
-//! 1. The leader fences the tasks of earlier configurations, which may have had other source partitions.
-//! 2. The task's own producer fences the last one with its transactional id.
-//! 3. The task checks that there is no later configuration, whose fencing it would have undone in step 2.
-//! 4. It reads the offsets: nobody else can add to them any more.
+//! 1. The leader fences the tasks of earlier configurations, which may have had other source
+//!    partitions.
+//! 2. The task's producer fences its predecessor with the same transactional ID.
+//! 3. The task checks that there is no later configuration, whose fencing it would have undone in
+//!    step 2.
+//! 4. The task reads its offsets, which no other producer can now change.
 
 mod boundary;
 pub(crate) mod checks;
@@ -78,8 +82,8 @@ fn not_initialised(error: TransactionError) -> ConnectError {
     }
 }
 
-/// A task that starts again goes on from its committed offsets, so that is safe after any failure. It is in vain where a record
-/// is the cause. A task that was fenced by its successor is not started again: its worker no longer has it.
+/// Restarting from committed offsets is always safe, but pointless if a record caused the failure.
+/// A task fenced by its successor is not restarted, since its worker no longer owns it.
 fn failed(error: TransactionError) -> ConnectError {
     let message = format!("the transaction has failed: {error}");
     match error {

@@ -1,4 +1,4 @@
-//! What the worker does with a connector or task that fails, panics or does not stop.
+//! Handling of connectors and tasks that fail, panic or do not stop.
 
 use std::time::Duration;
 
@@ -6,16 +6,16 @@ use tokio_util::sync::CancellationToken;
 
 use crate::api::ConnectError;
 
-/// How the trace of a connector or task begins that has failed and that the worker will start again.
+/// Trace prefix of a failed connector or task that will be restarted.
 pub const TRYING_AGAIN: &str = "trying again: ";
 
-/// How long a connector or task that failed with an error that may pass is left alone.
+/// Delay before restarting after a retriable failure.
 const RESTART_DELAY: Duration = Duration::from_secs(5);
 
-/// How long a task waits after an error that may pass.
+/// Backoff after a retriable error.
 pub(super) const BACK_OFF: Duration = Duration::from_millis(500);
 
-/// False when the task is to stop meanwhile.
+/// Sleeps for `time`. Returns `false` if stopped first.
 pub(super) async fn wait(stop: &CancellationToken, time: Duration) -> bool {
     tokio::select! {
         () = stop.cancelled() => false,
@@ -23,20 +23,20 @@ pub(super) async fn wait(stop: &CancellationToken, time: Duration) -> bool {
     }
 }
 
-/// Ends when what is to stop has had its time for that.
+/// Completes when the grace period after `stop` has elapsed.
 pub(crate) async fn overdue(stop: &CancellationToken, graceful: Duration) {
     stop.cancelled().await;
     tokio::time::sleep(graceful).await;
 }
 
-/// What the status shows of the error that a connector or task has ended with.
+/// Formats an error as a status trace.
 pub(crate) fn trace(error: &ConnectError) -> String {
     let prefix = if error.is_retriable() { TRYING_AGAIN } else { "" };
     format!("{prefix}{error}")
 }
 
-/// Has something that failed started again, such as a connector whose database is not up yet. Cancelling `timer` calls that off;
-/// it is cancelled, too, when the time is over.
+/// Schedules a restart, such as for a connector whose database is not up yet. Cancelling `timer`
+/// aborts it. `timer` is also cancelled when the delay elapses.
 pub(crate) fn restart_later(
     restart: impl Future<Output = ()> + Send + 'static,
     timer: CancellationToken,
@@ -49,7 +49,7 @@ pub(crate) fn restart_later(
     });
 }
 
-/// What a panic said.
+/// Extracts the message from a panic payload.
 pub fn panic_message(panic: &(dyn std::any::Any + Send)) -> &str {
     panic
         .downcast_ref::<&str>()
@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_restart_that_is_called_off_does_not_come() {
+    async fn cancelled_restart_does_not_fire() {
         let (events, mut sent) = mpsc::channel(1);
         let timer = CancellationToken::new();
         restart_later(async move { events.send(()).await.unwrap() }, timer.clone());

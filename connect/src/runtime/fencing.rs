@@ -1,14 +1,15 @@
-//! The transactional ids of exactly-once sources, and how the leader fences the producers that use them.
+//! The transactional ids of exactly-once sources, and how the leader fences the producers that use
+//! them.
 
 use client::{Client, ProducerConfig, TransactionConfig, TransactionError, TransactionalProducer};
 use futures_util::{StreamExt, TryStreamExt, stream};
 
 use connect_group::TaskId;
 
-/// Producers that are fenced at the same time, at most.
+/// Maximum number of producers fenced concurrently.
 const MAX_AT_ONCE: usize = 16;
 
-/// A producer that may still write.
+/// A failure to fence a producer, which may still write.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot fence the producer with the transactional id {transactional_id}: {source}")]
 pub struct FencingError {
@@ -16,16 +17,16 @@ pub struct FencingError {
     pub source: TransactionError,
 }
 
-/// The transactional id of a source task, as in Kafka.
+/// Returns a source task's transactional ID, as in Kafka.
 pub fn transactional_id(group_id: &str, id: &TaskId) -> String {
     format!("{group_id}-{id}")
 }
 
-/// Fences the producers of a connector's first `tasks` tasks. When it returns, their open transactions have ended, and they
-/// cannot write any more.
+/// Fences the producers of a connector's first `tasks` tasks. When it returns, their open
+/// transactions have ended, and they cannot write any more.
 ///
 /// # Errors
-/// When a coordinator refuses, or does not answer within a minute. The call may be repeated.
+/// If a coordinator rejects the request or does not respond within a minute. Safe to retry.
 pub async fn fence_tasks(
     client: &Client,
     group_id: &str,

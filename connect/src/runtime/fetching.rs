@@ -7,10 +7,10 @@ use super::tolerance::ErrorHandler;
 /// A schema may name others, which are fetched one by one.
 const MAX_FETCHES: u32 = 100;
 
-/// Converts, and has the converter fetch what it lacks. Retriable errors are tried again as configured.
+/// Converts, fetching missing data as needed. Retries retriable errors as configured.
 ///
-/// The inner error is the record's, for the error handler. The outer one ends the task: that a registry is away is no fault of the
-/// record, which must not be skipped for it.
+/// The inner error goes to the error handler. The outer error fails the task, since a registry
+/// outage must not cause records to be skipped.
 pub(super) async fn convert<T>(
     errors: &ErrorHandler,
     converter: &dyn Converter,
@@ -46,7 +46,7 @@ mod tests {
     use crate::runtime::tolerance::ErrorPolicy;
     use connect_group::TaskId;
 
-    /// Needs so many things, one after the other.
+    /// A converter that needs this many sequential fetches.
     #[derive(Debug)]
     struct Needs(AtomicU32);
 
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_converter_is_given_the_time_to_fetch() {
+    async fn waits_for_converter_fetches() {
         let policy = ErrorPolicy::new(&sink_def().parse(&Config::new()).0);
         let errors = ErrorHandler { id: TaskId::new("a", 0), policy, dead_letters: None };
         for (count, works) in [(0, true), (5, true), (1000, false)] {

@@ -1,5 +1,5 @@
-//! A dead letter: the record as it was read, with Kafka's headers; and what replaces it where the topic refuses
-//! that.
+//! Dead letters: the original record with Kafka's error headers, or a summary if the topic rejects
+//! it.
 
 use bytes::Bytes;
 use client::{ProduceError, ProducerRecord};
@@ -9,22 +9,22 @@ use super::tolerance::Incident;
 use crate::api::{ConnectError, RawRecord};
 use connect_group::TaskId;
 
-/// Kafka's prefix of the headers that say what went wrong.
+/// Prefix of Kafka's error context headers.
 const PREFIX: &str = "__connect.errors.";
 
-/// Longest message of an error, in characters: it may quote the record, which may be of any size.
+/// Maximum error message length in characters, since messages may quote a large record.
 const MAX_MESSAGE: usize = 1_000;
 
 pub(super) type Header = (Str, Option<Bytes>);
 
-/// The letter of one record.
+/// The dead letter for one record.
 #[derive(Debug)]
 pub(super) struct Letter {
     pub(super) whole: ProducerRecord,
     pub(super) summary: Summary,
 }
 
-/// What a letter without its record says.
+/// A dead letter without its record.
 #[derive(Clone, Debug)]
 pub(super) struct Summary {
     /// The record's partition and offset, in Kafka or in its source.
@@ -34,7 +34,7 @@ pub(super) struct Summary {
 }
 
 impl Letter {
-    /// The record with its headers, and where asked for those that say what went wrong.
+    /// Builds a dead letter with the record's headers and optional error context headers.
     pub(super) fn new(
         topic: &Str,
         raw: &RawRecord,
@@ -55,9 +55,9 @@ impl Letter {
 }
 
 impl Summary {
-    /// What stands for a record that the topic refuses: the headers that say where it is, what is wrong with it, and why it is
-    /// left out. A compacted topic takes no record without a key, and removes one without a value: so the key is the record's
-    /// origin, and the value is empty.
+    /// Builds the substitute for a rejected record. Headers give its location, error and reason for
+    /// omission. The key is its origin and the value is empty, since compacted topics reject null
+    /// keys and delete null values.
     pub(super) fn into_record(mut self, topic: &Str, refusal: &ProduceError) -> ProducerRecord {
         self.context.push(header("left.out", refusal.to_string()));
         ProducerRecord {
@@ -99,7 +99,6 @@ pub(super) fn context_headers(
     headers
 }
 
-/// The first characters of a message.
 fn shorten(mut message: String) -> String {
     if let Some((end, _)) = message.char_indices().nth(MAX_MESSAGE) {
         message.truncate(end);
@@ -115,7 +114,7 @@ mod tests {
     use crate::api::{DataError, TopicPartition};
 
     #[test]
-    fn context_headers_are_kafkas() {
+    fn context_headers_match_kafka() {
         let partition = TopicPartition::new("counts", 2);
         let raw = RawRecord::default();
         let concerned = Concerned {

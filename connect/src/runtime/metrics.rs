@@ -18,7 +18,7 @@ struct ConnectorLabel {
     connector: String,
 }
 
-/// Adds their values of this moment.
+/// Registers the tasks' current values.
 pub(crate) fn register(
     registry: &mut Registry,
     settings: &WorkerSettings,

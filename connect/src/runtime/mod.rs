@@ -1,13 +1,18 @@
-//! What runs the tasks: one tokio task each, watched over by [`task::supervise_for`]. It knows nothing of the herder.
+//! The task runtime. Each task is a tokio task supervised by [`task::supervise_for`]. Independent
+//! of the herder.
 //!
-//! * [`event`], [`reporting`], [`owner`]: what a task reports, and what it asks its worker.
-//! * [`source_task`], `sent_run`, [`committer`], `acknowledgements`: poll → transform → convert → produce → commit.
-//! * `exactly_once`, [`fencing`]: the same in transactions. [`source_offsets`]: where a source's offsets are.
-//! * [`sink_task`]: consume → convert → transform → put → flush → commit; `subscription`: of which topics.
+//! * [`event`], [`reporting`], [`owner`]: communication with the worker.
+//! * [`source_task`], `sent_run`, [`committer`], `acknowledgements`: poll → transform → convert →
+//!   produce → commit.
+//! * `exactly_once`, [`fencing`]: transactional sources. [`source_offsets`]: offset store
+//!   selection.
+//! * [`sink_task`]: consume → convert → transform → put → flush → commit. `subscription`: topic
+//!   selection.
 //! * [`conversion`]: between Kafka's bytes and Connect's values, record by record.
 //! * `fetching`: conversions that need a schema first.
-//! * [`tolerance`], [`dead_letters`], `letter`, `source_letter`: what becomes of records that cannot be handled.
-//! * `supervision`, [`progress`], `stall`, `budget`: whether a task may run, whether it gets on, and its memory.
+//! * [`tolerance`], [`dead_letters`], `letter`, `source_letter`: record error handling.
+//! * `supervision`, [`progress`], `stall`, `budget`: lease checks, progress tracking and memory
+//!   limits.
 
 mod acknowledgements;
 mod budget;

@@ -1,8 +1,9 @@
-//! The producer and consumer configuration of a task: `producer.override.*` and `consumer.override.*` of the connector,
-//! `producer.*` and `consumer.*` of the worker, by Kafka's keys.
+//! The producer and consumer configuration of a task: `producer.override.*` and
+//! `consumer.override.*` of the connector, `producer.*` and `consumer.*` of the worker, by Kafka's
+//! keys.
 //!
-//! A key that the client does not have is a problem of the connector's configuration. The worker's are passed over:
-//! they may be meant for another program that reads the same file.
+//! Unsupported keys are errors in a connector's configuration. In the worker's they are ignored,
+//! since another program may share the file.
 
 mod keys;
 pub(crate) mod policy;
@@ -20,12 +21,12 @@ use crate::config::{Config, ConfigProblem, with_prefix};
 const PRODUCER_OVERRIDE: &str = "producer.override.";
 const CONSUMER_OVERRIDE: &str = "consumer.override.";
 
-/// The session of a sink task's consumer. Kafka's default is 45 s; after a worker was killed, its successor waits for
-/// so long, so it is Connect's own 10 s here.
+/// Sink consumer session timeout. Uses Connect's 10 s instead of the consumer's 45 s, since a
+/// killed worker's successor waits this long.
 const SESSION_TIMEOUT_MS: u32 = 10_000;
 
-/// A producer that waits for as long as the cluster is away, as Kafka Connect's do: a broker that is being restarted
-/// must not make tasks fail.
+/// Returns a producer config that retries indefinitely, as in Kafka Connect, so that broker
+/// restarts do not fail tasks.
 pub fn patient_producer() -> ProducerConfig {
     ProducerConfig {
         max_block_ms: i32::MAX.unsigned_abs(),
@@ -34,10 +35,10 @@ pub fn patient_producer() -> ProducerConfig {
     }
 }
 
-/// The producer of a source task: acks=all and idempotent whatever is configured.
+/// Returns a source task's producer config, which is always idempotent with `acks=all`.
 ///
 /// # Errors
-/// The keys of the connector that do not work.
+/// If any connector override is invalid.
 pub fn producer(worker: &Config, connector: &Config) -> Result<ProducerConfig, Vec<ConfigProblem>> {
     let mut config = patient_producer();
     pass_over(worker, "producer.", |key, value| set_producer(&mut config, key, value));
@@ -45,7 +46,7 @@ pub fn producer(worker: &Config, connector: &Config) -> Result<ProducerConfig, V
     Ok(config)
 }
 
-/// The overrides of a connector that the worker does not allow, or else those of its clients' security that do not work.
+/// Reports disallowed overrides or, if there are none, invalid security overrides.
 pub(crate) fn access_problems(worker: &Config, connector: &Config) -> Vec<ConfigProblem> {
     let mut problems = policy::problems(worker, connector);
     if problems.is_empty() {
@@ -55,12 +56,12 @@ pub(crate) fn access_problems(worker: &Config, connector: &Config) -> Vec<Config
     problems
 }
 
-/// The longest record that such a producer takes.
+/// Returns the producer's maximum record size.
 pub(super) fn max_record_bytes(config: &ProducerConfig) -> usize {
     config.max_request_bytes.min(config.buffer_bytes)
 }
 
-/// The timeout of an exactly-once task's transactions. By default it is Kafka's, after the `interval` for which they stay open.
+/// Returns the transaction timeout, which defaults to Kafka's default plus `interval`.
 pub(super) fn transaction_timeout_ms(
     worker: &Config,
     connector: &Config,
@@ -74,10 +75,10 @@ pub(super) fn transaction_timeout_ms(
     of(connector, PRODUCER_OVERRIDE).or_else(|| of(worker, "producer.")).unwrap_or(default)
 }
 
-/// The consumer of a sink task, without its group.
+/// Returns a sink task's consumer config, without its group.
 ///
 /// # Errors
-/// The keys of the connector that do not work.
+/// If any connector override is invalid.
 pub fn consumer(worker: &Config, connector: &Config) -> Result<ConsumerConfig, Vec<ConfigProblem>> {
     let mut config = ConsumerConfig {
         auto_offset_reset: AutoOffsetReset::Earliest,

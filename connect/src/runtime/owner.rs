@@ -1,4 +1,4 @@
-//! What a task asks the worker that runs it.
+//! The interface from a task to its worker.
 
 use futures_util::future::BoxFuture;
 
@@ -6,23 +6,24 @@ use crate::api::ConnectError;
 
 /// The worker's side of one run of a task.
 pub trait TaskOwner: std::fmt::Debug + Send + Sync {
-    /// Whether the task is still this worker's. It is asked very often and must not block.
+    /// Returns whether this worker still owns the task. Called frequently, and must not block.
     ///
-    /// After `false` the run is suspended where it stands, until [`TaskOwner::resumes`] returns.
+    /// On `false`, the run is suspended until [`TaskOwner::resumes`] returns.
     fn may_run(&self) -> bool;
 
-    /// Waits until it is known whether a suspended run goes on. If not, it is dropped without a last flush or commit, and is
-    /// reported as stopped.
+    /// Waits to learn whether a suspended run resumes. If not, it is dropped without a final flush
+    /// or commit and reported as stopped.
     fn resumes(&self) -> BoxFuture<'_, bool> {
         Box::pin(async { false })
     }
 
-    /// Has the leader fence the producers of the connector's earlier tasks. An exactly-once source task calls it before it
-    /// creates its own producer.
+    /// Asks the leader to fence the connector's previous task producers. Exactly-once tasks call
+    /// this before creating a producer.
     fn fence_predecessors(&self) -> BoxFuture<'_, Result<(), ConnectError>>;
 
-    /// Reads the config topic to its end, and returns whether the task was started with the latest task configurations. An
-    /// exactly-once source task calls it after it has initialised its producer, and stops on `false`.
+    /// Reads the config topic to its end, and returns whether the task was started with the latest
+    /// task configurations. An exactly-once source task calls it after it has initialised its
+    /// producer, and stops on `false`.
     fn configs_are_current(&self) -> BoxFuture<'_, Result<bool, ConnectError>>;
 }
 

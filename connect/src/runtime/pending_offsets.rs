@@ -11,10 +11,11 @@ use crate::kafka::offset_store::OffsetChange;
 #[derive(Debug, Default)]
 pub(super) struct Pending {
     pub(super) records: u64,
-    /// When the first of them was added.
+    /// When the oldest pending offset was added.
     pub(super) since: Option<Instant>,
     offsets: BTreeMap<String, (Arc<OffsetMap>, OffsetMap)>,
-    /// The last record's partition and offset, newer than what `offsets` has for it. Most records of a task share the partition.
+    /// The last record's partition and offset, newer than what `offsets` has for it. Most records
+    /// of a task share the partition.
     last: Option<(Arc<OffsetMap>, OffsetMap)>,
 }
 
@@ -37,7 +38,7 @@ impl Pending {
         offsets.map(|(partition, offset)| ((**partition).clone(), Some(offset.clone()))).collect()
     }
 
-    /// After the commit. Returns the number of records.
+    /// Clears the state after a commit and returns the record count.
     pub(super) fn clear(&mut self) -> u64 {
         std::mem::take(self).records
     }

@@ -1,4 +1,4 @@
-//! How far a task has come, for those who wait until everything is through, and whether it is stalled.
+//! Task progress, used for idle and stall detection.
 
 use std::time::Duration;
 
@@ -18,27 +18,27 @@ pub struct Progress {
 struct Counts {
     /// Records that the task delivered.
     delivered: u64,
-    /// Records whose offsets are committed; each was acknowledged or given up before.
+    /// Acknowledged or skipped records whose offsets are committed.
     committed: u64,
     at_end: bool,
-    /// What the task is in the middle of.
+    /// The current step.
     step: Option<Step>,
-    /// Counts what the task has got done.
+    /// Incremented whenever the task makes progress.
     advances: u64,
-    /// How long records may wait for their commit when all is well.
+    /// Maximum commit delay in normal operation.
     commit_interval: Duration,
     is_stalled: bool,
 }
 
 impl Progress {
-    /// Called after a poll whose records were all handed on.
+    /// Called after a poll's records have all been submitted.
     pub fn polled(&self, records: usize, at_end: bool) {
         let mut counts = self.counts.lock();
         counts.delivered += records as u64;
         counts.at_end = at_end;
     }
 
-    /// Called before a poll's records are handed on, so that nobody sees an end that is none.
+    /// Called before submitting a poll's records, so that the task does not appear idle.
     pub fn working(&self) {
         self.counts.lock().at_end = false;
     }
@@ -47,17 +47,17 @@ impl Progress {
         self.counts.lock().committed += records;
     }
 
-    /// The task has work of this kind, until it begins other work or is idle.
+    /// Sets the current step, which lasts until the next step or until idle.
     pub(super) fn begin(&self, step: Step) {
         self.counts.lock().step = Some(step);
     }
 
-    /// A part of the work is done.
+    /// Records progress.
     pub(super) fn advance(&self) {
         self.counts.lock().advances += 1;
     }
 
-    /// All work is done.
+    /// Marks the task as idle.
     pub(super) fn idle(&self) {
         let mut counts = self.counts.lock();
         counts.step = None;
@@ -84,7 +84,7 @@ impl Progress {
         *self.gauges.lock() = gauges;
     }
 
-    /// What a source task has last said of itself; nothing once it has ended.
+    /// Returns a source task's latest gauges. Empty once it has stopped.
     pub(super) fn gauges(&self) -> Vec<Gauge> {
         self.gauges.lock().clone()
     }
@@ -93,12 +93,12 @@ impl Progress {
         self.counts.lock().is_stalled = is_stalled;
     }
 
-    /// Whether the task has had work and made no progress for the worker's `task.stall.timeout.ms`.
+    /// Returns whether a busy task has made no progress for `task.stall.timeout.ms`.
     pub fn is_stalled(&self) -> bool {
         self.counts.lock().is_stalled
     }
 
-    /// Why the task is not done, if it is not.
+    /// Describes the task's remaining work, if any.
     pub fn busy(&self) -> Option<String> {
         let counts = *self.counts.lock();
         if !counts.at_end {
@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn done_is_the_end_with_everything_committed() {
+    fn done_requires_end_of_input_and_commit() {
         let progress = Progress::default();
         assert!(progress.busy().is_some(), "nothing was polled yet");
         progress.polled(3, true);

@@ -1,4 +1,4 @@
-//! What a running task reports to its listener.
+//! Task reporting to a listener.
 
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -9,7 +9,7 @@ use super::event::{Epoch, TaskEvent, TaskListener, TopicUse};
 use crate::providers::Hidden;
 use connect_group::TaskId;
 
-/// Reports of one run of a task.
+/// The reporter for one run of a task.
 #[derive(Clone, Debug)]
 pub struct Reporter {
     pub(super) id: TaskId,
@@ -20,7 +20,7 @@ pub struct Reporter {
     pub(crate) notes: Arc<Mutex<Notes>>,
 }
 
-/// What the status says of a running task.
+/// Status messages of a running task.
 #[derive(Debug, Default)]
 pub(crate) struct Notes {
     stall: Option<String>,
@@ -42,23 +42,23 @@ impl Reporter {
         self.events.report(event).await;
     }
 
-    /// The task has started.
+    /// Reports that the task has started.
     pub async fn running(&self) {
         self.send(TaskEvent::Running { id: self.id.clone(), epoch: self.epoch }).await;
     }
 
-    /// What the task waits for; sent when it changes.
+    /// Reports what the task is waiting for, if it changed.
     pub async fn note(&mut self, note: Option<String>) {
         let note = note.map(|note| Hidden::of_task().in_message(note));
         self.set_note(|notes| &mut notes.own, note).await;
     }
 
-    /// That the task is stalled; sent when it changes.
+    /// Reports the stall message, if it changed.
     pub(super) async fn stalled(&self, note: Option<String>) {
         self.set_note(|notes| &mut notes.stall, note).await;
     }
 
-    /// That records have no dead letter; it stays until the task ends.
+    /// Reports missing dead letters. The message remains until the task stops.
     pub(super) async fn letters_missing(&self, note: String) {
         self.set_note(|notes| &mut notes.letters, Some(note)).await;
     }
@@ -74,13 +74,13 @@ impl Reporter {
         self.send(TaskEvent::Note { id: self.id.clone(), epoch: self.epoch, note }).await;
     }
 
-    /// As [`Reporter::topic_used`], at this moment.
+    /// Calls [`Reporter::topic_used`] with the current time.
     pub(super) async fn topic_used_now(&self, topic: &str) {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         self.topic_used(topic, i64::try_from(now.as_millis()).unwrap_or(i64::MAX)).await;
     }
 
-    /// The task uses a topic for the first time.
+    /// Reports the task's first use of a topic.
     pub async fn topic_used(&self, topic: &str, discovered_ms: i64) {
         if self.topic_tracking {
             self.send(TaskEvent::TopicUsed(TopicUse {

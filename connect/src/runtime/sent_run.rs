@@ -11,24 +11,25 @@ use super::acknowledgements::Acknowledgements;
 use super::committer::Submitted;
 use crate::api::OffsetMap;
 
-/// Where a record is in its source.
+/// A record's source partition and offset.
 pub(super) struct Origin {
     pub(super) partition: Arc<OffsetMap>,
     pub(super) offset: OffsetMap,
-    /// False for a record that was filtered out or given up.
+    /// `false` if the record was filtered out or skipped.
     pub(super) is_sent: bool,
 }
 
 pub(super) struct SentRun {
-    /// Of all records, in order.
+    /// Origins of all records, in order.
     pub(super) origins: Vec<Origin>,
-    /// Of the sent records, in order.
+    /// Topics of the sent records, in order.
     pub(super) topics: Vec<Str>,
-    /// Waits for all sent records, and returns those that have failed, in order, by their index in `topics`.
+    /// Waits for all sent records, and returns those that have failed, in order, by their index in
+    /// `topics`.
     pub(super) failures: BoxFuture<'static, Vec<(usize, ProduceError)>>,
-    /// Its records' part of the limit on those that wait for the committer.
+    /// Permits that limit the number of records awaiting the committer.
     pub(super) places: Option<OwnedSemaphorePermit>,
-    /// For a task that asks for acknowledgements.
+    /// Set if the task requests acknowledgements.
     pub(super) to_acknowledge: Option<(Arc<Deliveries>, Acknowledgements)>,
 }
 

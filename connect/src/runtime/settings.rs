@@ -40,12 +40,12 @@ pub(crate) fn task_def() -> ConfigDef {
         )
 }
 
-/// What those keys say. Clones share the budget.
+/// Parsed task settings. Clones share the budget.
 #[derive(Clone, Debug)]
 pub(crate) struct TaskSettings {
     /// Whether source tasks write in transactions.
     pub(crate) exactly_once: bool,
-    /// The group that the worker is in, with which transactional ids begin.
+    /// The worker's group ID, which prefixes transactional IDs.
     pub(crate) group_id: Arc<parking_lot::Mutex<String>>,
     /// The worker's config and status topics, in which no connector may keep offsets.
     pub(crate) reserved_topics: Vec<String>,

@@ -1,4 +1,4 @@
-//! What the connectors and tasks of a worker share.
+//! State shared by a worker's connectors and tasks.
 
 use std::path::PathBuf;
 
@@ -8,7 +8,7 @@ use crate::config::WorkerSettings;
 use crate::kafka::OffsetStore;
 use crate::plugins::Plugins;
 
-/// What connectors and tasks of a worker share.
+/// State shared by a worker's connectors and tasks.
 #[derive(Debug)]
 pub struct Shared {
     pub client: Client,

@@ -1,7 +1,8 @@
-//! Runs a sink task: consume → convert → transform → put; offsets are committed after the task has flushed.
+//! Runs a sink task: consume → convert → transform → put; offsets are committed after the task has
+//! flushed.
 //!
 //! * `consuming`: the loop; `partitions`: assignment changes; `state`: their shared state.
-//! * `buffer`: how much the consumer fetches ahead. `errant`: records that the task itself gives up.
+//! * `buffer`: prefetch limits. `errant`: records that the task rejects.
 
 mod buffer;
 mod consuming;
@@ -33,12 +34,12 @@ use crate::config::Config;
 use crate::providers::Hidden;
 use crate::transforms::Chain;
 
-/// The consumer group of a sink's tasks.
+/// Returns the consumer group ID of a sink.
 pub fn group_id(connector: &str) -> String {
     format!("connect-{connector}")
 }
 
-/// Everything that a sink task runs with. It reports through `R`.
+/// The components of a running sink task, with reporter `R`.
 pub struct SinkParts<R> {
     pub task: Box<dyn SinkTask>,
     pub config: Arc<Config>,
@@ -54,7 +55,6 @@ pub struct SinkParts<R> {
     pub stop: CancellationToken,
 }
 
-/// A sink task as the runtime runs it.
 pub(super) type SinkLoop = SinkParts<Reporter>;
 
 impl<R> std::fmt::Debug for SinkParts<R> {
@@ -67,7 +67,7 @@ impl<R: Into<Reporter>> SinkParts<R> {
     /// Runs until it is stopped or fails; then flushes and commits what was put.
     ///
     /// # Errors
-    /// What made the task fail.
+    /// If the task fails.
     pub async fn run(self) -> Result<(), ConnectError> {
         let run = SinkLoop {
             task: self.task,
@@ -124,7 +124,7 @@ impl SinkLoop {
         result
     }
 
-    /// After the loop, which has ended with `result`.
+    /// Cleans up after the loop exits with `result`.
     async fn close(
         &mut self,
         mut at: SinkState,
@@ -132,7 +132,7 @@ impl SinkLoop {
     ) -> Result<(), ConnectError> {
         let ended = match result {
             Ok(()) => self.give_up_partitions(&mut at, true).await,
-            // The task starts again by itself, and would write once more what is not committed.
+            // The task restarts automatically and would rewrite uncommitted records.
             Err(error) if error.is_retriable() => {
                 if let Err(error) = self.give_up_partitions(&mut at, true).await {
                     let error = Hidden::of_task().in_error(error);
@@ -158,7 +158,7 @@ impl SinkLoop {
             }),
         };
         self.task.start(context, &self.config).await?;
-        // Under this protocol `session.timeout.ms` counts, by which others get the partitions of a worker that has crashed.
+        // The classic protocol honors `session.timeout.ms`, which bounds failover after a crash.
         let consumer = Consumer::classic(&self.client, self.consumer.clone());
         if !self.topics.is_empty() {
             self.subscribe(&consumer)?;

@@ -1,5 +1,5 @@
-//! What the dead letter of a source's record holds. The record has no bytes yet, and the connector's converter may be what has
-//! refused it: so strings and bytes are written as they are, and other values as JSON without a schema.
+//! Dead letters for source records. The converter may have caused the failure, so strings and bytes
+//! are written unchanged and other values as schemaless JSON.
 
 use bytes::Bytes;
 
@@ -9,7 +9,7 @@ use crate::converters::json::{DecimalFormat, JsonConverter};
 use crate::converters::logical_text::Dates;
 use crate::converters::text;
 
-/// `record` is as the task returned it, and `context` says what went wrong.
+/// `record` is the untransformed record, and `context` describes the error.
 pub(super) fn describe(record: &SourceRecord, mut context: Vec<Header>) -> (RawRecord, Summary) {
     let SourceRecord { record, source_partition, source_offset } = record;
     let (partition, offset) = (canonical(source_partition), canonical(source_offset));
@@ -32,7 +32,7 @@ fn bytes(value: &SchemaAndValue) -> Option<Bytes> {
         Value::Null => None,
         Value::Struct(_) | Value::Map(_) | Value::Array(_) => {
             let json = JsonConverter::new(false, DecimalFormat::Numeric, false);
-            // A value that does not fit its own schema has no JSON.
+            // A value that violates its schema cannot be converted to JSON.
             json.from_connect("", value).unwrap_or_else(|_| as_text())
         }
         _ => as_text(),
@@ -45,7 +45,7 @@ mod tests {
     use crate::api::{Schema, SchemaBuilder, Struct};
 
     #[test]
-    fn every_value_has_bytes_that_a_person_can_use() {
+    fn serializes_every_value_readably() {
         let schema = SchemaBuilder::structure().field("id", Schema::int8()).build();
         let row = Struct::new(schema.clone(), vec![Value::Int8(7)]).unwrap();
         let list = SchemaBuilder::array(Schema::int8()).build();

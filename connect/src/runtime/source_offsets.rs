@@ -1,4 +1,4 @@
-//! The offsets of one source connector: where they are, and how a person's changes are written.
+//! Selects a source connector's offset store and applies user changes.
 
 use client::{ProducerConfig, TransactionConfig, TransactionError, TransactionalProducer};
 
@@ -8,7 +8,7 @@ use crate::config::connector::OFFSETS_TOPIC;
 use crate::config::{Config, ConfigProblem, WorkerSettings};
 use crate::kafka::{OffsetStore, StoreError};
 
-/// Why offsets were not altered.
+/// An error altering offsets.
 #[derive(Debug, thiserror::Error)]
 pub enum AlterError {
     #[error(transparent)]
@@ -17,7 +17,7 @@ pub enum AlterError {
     Transaction(#[from] TransactionError),
 }
 
-/// The topic that a connector names for its offsets. The references in `config` are not resolved.
+/// Returns a connector's configured offset topic. References in `config` are not resolved.
 pub(crate) fn own_topic<'a>(
     worker: &WorkerSettings,
     config: &'a Config,
@@ -35,11 +35,12 @@ pub(crate) fn own_topic<'a>(
     }
 }
 
-/// The store of a connector: its own topic if its stored configuration names one, else the worker's. It has the offsets after
-/// [`OffsetStore::refresh`].
+/// Returns the store for a connector's configured offset topic, or the worker's. Call
+/// [`OffsetStore::refresh`] before reading.
 ///
-/// Earlier releases ignored the key. So without exactly-once sources the worker's topic, which has a copy of each offset, also
-/// stands in for a topic that cannot be used, unless that holds offsets of the connector: they would count again after its repair.
+/// Earlier releases ignored this key. Without exactly-once support, an unusable topic therefore
+/// falls back to the worker's, which mirrors all offsets. There is no fallback if the topic holds
+/// the connector's offsets, since they would apply again after a repair.
 ///
 /// # Errors
 /// When that topic cannot be used.
@@ -68,8 +69,8 @@ pub async fn store(
     }
 }
 
-/// Sets offsets in a connector's [`store`], or forgets those that are `None`. With exactly-once sources all change or none, and the
-/// caller has fenced the connector's tasks before.
+/// Sets offsets in a connector's [`store`], deleting those that are `None`. With exactly-once
+/// support this is atomic, and the caller must first fence the tasks.
 ///
 /// # Errors
 /// When they cannot be written.
@@ -79,11 +80,11 @@ pub async fn alter(
     connector: &str,
     changes: Vec<(OffsetMap, Option<OffsetMap>)>,
 ) -> Result<(), AlterError> {
-    // A partition is written with the key that it has in the topic.
+    // Refresh to reuse each partition's existing key.
     store.refresh().await?;
     if shared.settings.tasks.exactly_once {
         store.forget_in_fallback(connector, &changes).await?;
-        // Not Kafka's `<group>-<connector>`: for a connector `a-0` that is the id of the first task of `a`.
+        // Avoid Kafka's `<group>-<connector>`, where connector `a-0` collides with task 0 of `a`.
         let id = TransactionConfig::new(format!(
             "{}-{connector}-offsets",
             shared.settings.tasks.group_id.lock()

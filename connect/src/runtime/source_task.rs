@@ -34,7 +34,7 @@ use crate::config::Config;
 use crate::kafka::OffsetStore;
 use crate::transforms::Chain;
 
-/// Everything that a source task runs with. It reports through `R`.
+/// The components of a running source task, with reporter `R`.
 pub struct SourceParts<R> {
     pub task: Box<dyn SourceTask>,
     pub config: Arc<Config>,
@@ -61,7 +61,7 @@ impl<R: Into<Reporter>> SourceParts<R> {
     /// Runs until it is stopped or fails; then waits for all acknowledgements, and commits.
     ///
     /// # Errors
-    /// What made the task fail.
+    /// If the task fails.
     pub async fn run(self) -> Result<(), ConnectError> {
         let supervision = Supervision::alone(Arc::clone(&self.progress));
         let pipeline =

@@ -1,4 +1,5 @@
-//! Notices a task that has work and makes no progress. Its state stays RUNNING; its status and a metric show the stall.
+//! Detects busy tasks that make no progress. They stay RUNNING, and their status and a metric
+//! report the stall.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -8,7 +9,6 @@ use tokio::time::Instant;
 use super::progress::Progress;
 use super::reporting::Reporter;
 
-/// So many times within the timeout a task is looked at.
 const SAMPLES_PER_TIMEOUT: u32 = 10;
 
 /// A kind of work.
@@ -37,7 +37,7 @@ impl Step {
     }
 }
 
-/// A task at one moment.
+/// A snapshot of a task's progress.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Sample {
     pub(super) step: Option<Step>,
@@ -47,7 +47,7 @@ pub(super) struct Sample {
     pub(super) commit_interval: Duration,
 }
 
-/// Since when a count has stood still although there was work.
+/// Tracks how long a counter has been unchanged despite pending work.
 #[derive(Debug, Default)]
 struct Standstill(Option<(u64, Instant)>);
 
@@ -59,7 +59,7 @@ impl Standstill {
     }
 }
 
-/// A source goes on polling while its records are not acknowledged, so its commits are watched beside its steps.
+/// Watches commits as well as steps, since a source keeps polling while records are unacknowledged.
 #[derive(Debug, Default)]
 struct Detector {
     steps: Standstill,
@@ -76,7 +76,7 @@ impl Detector {
     }
 }
 
-/// Reports when the task stalls and when it goes on, until it is dropped.
+/// Reports stalls and recoveries until dropped.
 pub(super) async fn watch(
     progress: &Progress,
     reporter: &Reporter,
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_work_that_stands_still_is_a_stall() {
+    fn stall_requires_pending_work_without_progress() {
         let (mut detector, start) = (Detector::default(), Instant::now());
         let seconds = Duration::from_secs;
         let idle = Sample { commit_interval: seconds(5), ..Sample::default() };

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use crate::config::connector::{DLQ_TOPIC, TOPICS, TOPICS_REGEX};
 use crate::config::{ConfigProblem, Parsed};
 
-/// How often a task looks for new topics, and the longest that it waits for the answer.
+/// Interval and timeout for topic discovery.
 const LOOK_INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
@@ -18,10 +18,10 @@ pub(crate) struct Pattern {
     due: Instant,
 }
 
-/// The pattern of a sink that has one.
+/// Returns the sink's topic pattern, if any.
 ///
 /// # Errors
-/// When the sink names its topics in both ways or in none, or would read its own dead letters.
+/// If the sink sets both or neither of the topic keys, or would read its own dead letters.
 pub(crate) fn pattern(config: &Parsed) -> Result<Option<Pattern>, ConfigProblem> {
     let topics = config.list(TOPICS);
     let regex = match (topics, config.text(TOPICS_REGEX).unwrap_or_default()) {
@@ -56,7 +56,7 @@ pub(crate) fn pattern(config: &Parsed) -> Result<Option<Pattern>, ConfigProblem>
 }
 
 impl Pattern {
-    /// The topics that match now, in order. As in Kafka, the brokers' own are not among them.
+    /// Returns the matching topics, sorted. Excludes internal topics, as in Kafka.
     pub(crate) async fn topics(&self, client: &Client) -> Result<Vec<String>, ClientError> {
         let listed = client.admin().list_topics().await?.into_iter().filter(|one| !one.is_internal);
         let mut topics: Vec<String> =
@@ -72,7 +72,7 @@ impl Pattern {
         })
     }
 
-    /// The same when it is time to look again and Kafka answers.
+    /// Returns the matching topics if a refresh is due and succeeds.
     pub(super) async fn topics_when_due(&mut self, client: &Client) -> Option<Vec<String>> {
         if Instant::now() < self.due {
             return None;

@@ -1,4 +1,4 @@
-//! What the worker watches of a running task: whether it may run, how far it has come, and what it holds in memory.
+//! Tracks a running task's ownership, progress and memory.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -9,13 +9,13 @@ use super::budget::Budget;
 use super::owner::{OnlyWorker, TaskOwner};
 use super::progress::Progress;
 
-/// Of one run of a task.
+/// Supervision state for one run of a task.
 #[derive(Clone, Debug)]
 pub(super) struct Supervision {
     pub(super) owner: Arc<dyn TaskOwner>,
     pub(super) progress: Arc<Progress>,
     pub(super) budget: Arc<Budget>,
-    /// Stays set, whatever the owner answers later.
+    /// Never cleared once set.
     is_disowned: Arc<AtomicBool>,
 }
 
@@ -37,8 +37,8 @@ impl Supervision {
         !self.is_disowned.load(Ordering::Relaxed) && self.owner.may_run()
     }
 
-    /// Runs `work`, and asks the owner each time that it wakes. It is suspended while the task may not run. `None` if it was dropped
-    /// because the task will not go on.
+    /// Runs `work`, checking ownership on each wakeup and suspending while the task may not run.
+    /// Returns `None` if the task was dropped.
     pub(super) async fn while_owned<T>(&self, work: impl Future<Output = T>) -> Option<T> {
         let mut work = pin!(work);
         loop {
@@ -60,8 +60,9 @@ impl Supervision {
         }
     }
 
-    /// Comes before each poll, put, flush and commit: the process may have been paused since the task woke. It does not return while
-    /// the task may not run, so that [`Supervision::while_owned`] suspends the task here.
+    /// Called before each poll, put, flush and commit, since the process may have paused after
+    /// waking. Stays pending while the task may not run, so that [`Supervision::while_owned`]
+    /// suspends it here.
     pub(super) async fn check_ownership(&self) {
         while !self.may_run() {
             tokio::task::yield_now().await;

@@ -1,4 +1,4 @@
-//! Starts a task with everything it needs, watches over it, and reports what became of it.
+//! Starts and supervises a task, and reports its outcome.
 
 mod setup;
 mod sink;
@@ -31,10 +31,10 @@ use crate::config::connector::{CONNECTOR_CLASS, OFFSETS_TOPIC};
 use crate::plugins::AnyConnector;
 use connect_group::TaskId;
 
-/// How long a task that may not run any more waits to be stopped, so that it is not started again at once.
+/// How long a disowned task waits to be stopped, to avoid an immediate restart.
 const DISOWNED_DELAY: Duration = Duration::from_secs(1);
 
-/// What a task is started with.
+/// Start parameters of a task.
 #[derive(Debug)]
 pub struct TaskLaunch {
     pub id: TaskId,
@@ -46,7 +46,8 @@ pub struct TaskLaunch {
     pub events: Arc<dyn TaskListener>,
 }
 
-/// Runs a task to its end, or for as long as its owner lets it. Whatever it does (fail, panic, not stop), the worker goes on.
+/// Runs a task until it ends or loses ownership. Failures, panics and hangs do not affect the
+/// worker.
 pub async fn supervise_for(owner: Arc<dyn TaskOwner>, shared: Arc<Shared>, start: TaskLaunch) {
     let (id, epoch) = (start.id.clone(), start.epoch);
     let (stop, events) = (start.stop.clone(), start.events.clone());
@@ -69,14 +70,16 @@ pub async fn supervise_for(owner: Arc<dyn TaskOwner>, shared: Arc<Shared>, start
         Err(_) => TaskEvent::Failed { id, epoch, trace: "the task panicked".to_owned() },
     };
     events.report(event).await;
-    // The executor keeps `stop` until it is cancelled, to call off the restart if the task is started before.
+    // The executor keeps `stop` until it is cancelled, to abort the restart if the task starts
+    // earlier.
     match restart {
         Some(restart) => restart_later(async move { events.report(restart).await }, stop),
         None => stop.cancel(),
     }
 }
 
-/// Runs a task apart, so that it can be cut off, and so that a stall is noticed also while a plugin blocks its thread.
+/// Spawns the task, so that it can be aborted and stalls are detected even if a plugin blocks its
+/// thread.
 async fn run_watched(
     owner: Arc<dyn TaskOwner>,
     shared: Arc<Shared>,
@@ -109,7 +112,7 @@ async fn run_watched(
     }
 }
 
-/// Runs a task with the values that its configurations refer to. None of them is in the error that it ends with.
+/// Runs a task with resolved references, and redacts their values from its error.
 async fn run_resolved(
     shared: Arc<Shared>,
     start: TaskLaunch,
@@ -119,7 +122,7 @@ async fn run_resolved(
     let providers = shared.settings.providers();
     let mut connector = providers.resolve_apart(&start.spec.connector).await?;
     if let Some(topic) = start.spec.connector.get(OFFSETS_TOPIC) {
-        // No topic is to be named after a secret.
+        // Keep secrets out of topic names.
         connector.config.insert(OFFSETS_TOPIC.to_owned(), topic.clone());
     }
     let task = providers.resolve_apart(&start.spec.task).await?;

@@ -1,4 +1,4 @@
-//! What becomes of a record that cannot be handled (Kafka's `RetryWithToleranceOperator`).
+//! Record error handling (Kafka's `RetryWithToleranceOperator`).
 
 mod incident;
 mod policy;
@@ -22,10 +22,10 @@ pub struct ErrorHandler {
 }
 
 impl ErrorHandler {
-    /// Runs an operation on a record; retriable errors are tried again as configured.
+    /// Runs an operation on a record, retrying as configured.
     ///
     /// # Errors
-    /// The last error.
+    /// Returns the last error if all attempts fail.
     pub async fn retry<T, E: Into<ConnectError>>(
         &self,
         mut operation: impl FnMut() -> Result<T, E>,
@@ -33,7 +33,7 @@ impl ErrorHandler {
         self.retry_async(|| std::future::ready(operation())).await
     }
 
-    /// As [`ErrorHandler::retry`], for what does not end at once.
+    /// Async version of [`ErrorHandler::retry`].
     pub(super) async fn retry_async<T, E: Into<ConnectError>, F: Future<Output = Result<T, E>>>(
         &self,
         mut operation: impl FnMut() -> F,
@@ -56,10 +56,10 @@ impl ErrorHandler {
         Err(error)
     }
 
-    /// Takes note of a record that could not be handled: in the log and in the dead-letter topic.
+    /// Reports a failed record to the log and the dead-letter topic.
     ///
     /// # Errors
-    /// When errors are not tolerated, or the dead letter cannot be written: the task must end with this.
+    /// If errors are not tolerated or the dead letter cannot be written. The task must then fail.
     pub async fn give_up(
         &self,
         concerned: impl Into<Incident<'_>>,
@@ -71,14 +71,15 @@ impl ErrorHandler {
         }
         self.tolerate(concerned, &error)?;
         match &self.dead_letters {
-            // Boxed, or the future of every record would have room for it.
+            // Boxed to keep the per-record future small.
             Some(letters) => Box::pin(letters.send(&self.id, concerned, &error)).await,
             None => Ok(()),
         }
     }
 
-    /// A source's record that was not written: it is tolerated only if that was its own fault, and not for want of a broker or a
-    /// permission. Its bytes are gone, so it gets no dead letter, and is always logged.
+    /// Handles a produce failure. Only errors caused by the record are tolerated, not availability
+    /// or authorization errors. The bytes are gone, so the failure is always logged and has no dead
+    /// letter.
     pub(super) fn not_produced(
         &self,
         topic: &str,

@@ -1,4 +1,4 @@
-//! Makes the topics that a source writes to, where its configuration says how (KIP-158, the default group only).
+//! Topic creation for sources (KIP-158, default group only).
 
 use std::time::Duration;
 
@@ -11,10 +11,10 @@ use crate::config::connector::{
 use crate::config::{Config, Parsed, with_prefix};
 use crate::kafka::TopicSpec;
 
-/// How long a topic waits for brokers that are starting.
+/// How long topic creation waits for starting brokers.
 const WAIT_FOR_MORE_BROKERS: Duration = Duration::from_secs(10);
 
-/// How a source's topics are made; without a configuration the broker's automatic creation decides.
+/// A source's topic creation settings. Without any, the broker's auto-creation applies.
 #[derive(Clone, Debug)]
 pub struct TopicCreation {
     client: Client,
@@ -27,10 +27,11 @@ impl TopicCreation {
         TopicCreation { client: client.clone(), template }
     }
 
-    /// Makes the topic if it does not exist and the configuration says how. Waits for brokers that are away.
+    /// Creates the topic if it is missing and creation is configured. Waits for unavailable
+    /// brokers.
     ///
     /// # Errors
-    /// When the broker refuses.
+    /// If the broker rejects the request.
     pub async fn ensure(&self, topic: &str) -> Result<(), ConnectError> {
         let Some(template) = &self.template else { return Ok(()) };
         let spec = TopicSpec { name: topic.to_owned(), ..template.clone() };
@@ -63,7 +64,7 @@ mod tests {
     use crate::config::connector::source_def;
 
     #[test]
-    fn topics_are_made_as_configured() {
+    fn creates_topics_as_configured() {
         let config: Config = [
             ("topic.creation.default.partitions", "3"),
             ("topic.creation.default.cleanup.policy", "compact"),

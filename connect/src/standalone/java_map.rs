@@ -1,33 +1,34 @@
-//! A `HashMap<byte[], byte[]>` as Java's `ObjectOutputStream` writes it: the format of Kafka's file of offsets.
+//! Java serialization of `HashMap<byte[], byte[]>`, the format of Kafka's offset file.
 //!
-//! The reader knows this one shape, byte for byte. Any other class is an error, so no file can make it do more.
+//! The reader accepts only this exact layout and rejects all other classes.
 
 use std::collections::BTreeMap;
 
 use bytes::{BufMut, Bytes};
 
-/// The stream's magic and version, then an object of the class `HashMap`: its serial version, its two fields, no superclass.
+/// The stream's magic and version, then an object of the class `HashMap`: its serial version, its
+/// two fields, no superclass.
 const MAP_CLASS: &[u8] = b"\xac\xed\x00\x05\x73\x72\x00\x11java.util.HashMap\
     \x05\x07\xda\xc1\xc3\x16\x60\xd1\x03\x00\x02F\x00\x0aloadFactorI\x00\x09threshold\x78\x70";
 /// A block of eight bytes: the number of buckets, and that of entries.
 const SIZES: &[u8] = b"\x77\x08";
 /// The class `byte[]`, which the first array describes.
 const ARRAY_CLASS: &[u8] = b"\x72\x00\x02[B\xac\xf3\x17\xf8\x06\x08\x54\xe0\x02\x00\x00\x78\x70";
-/// How later arrays refer to it: it is the third thing in the stream, after the map's class and the map.
+/// Back-reference to that class: the third handle, after the map's class and the map.
 const KNOWN_ARRAY_CLASS: &[u8] = b"\x71\x00\x7e\x00\x02";
 const NULL: u8 = 0x70;
 const ARRAY: u8 = 0x75;
 const END: u8 = 0x78;
 
 const LOAD_FACTOR: f32 = 0.75;
-/// Java's reader works out the number of buckets anew, whatever the stream says.
+/// Java recomputes the bucket count when reading.
 const BUCKETS: u32 = 16;
 const THRESHOLD: u32 = 12;
 
 /// Values by key.
 pub(super) type Entries = BTreeMap<Bytes, Bytes>;
 
-/// Where a stream is not such a map.
+/// An error locating where a stream deviates from the format.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected {expected} at byte {position}")]
 pub struct FormatError {
@@ -35,7 +36,7 @@ pub struct FormatError {
     position: usize,
 }
 
-/// Reads a map. A key whose value is null is left out: that is how Kafka removes an offset.
+/// Decodes a map. Skips null values, which Kafka uses for deleted offsets.
 pub(super) fn decode(stream: &[u8]) -> Result<Entries, FormatError> {
     let mut input = Input { rest: stream, length: stream.len(), array_class: ARRAY_CLASS };
     input.literal(MAP_CLASS, "a java.util.HashMap in Java's serialization")?;
@@ -43,7 +44,7 @@ pub(super) fn decode(stream: &[u8]) -> Result<Entries, FormatError> {
     input.literal(SIZES, "the map's sizes")?;
     input.length()?;
     let mut entries = Entries::new();
-    // Every entry takes bytes, so a count that is too large ends with the stream.
+    // Every entry consumes input, so an inflated count fails at the end of the stream.
     for _ in 0..input.length()? {
         let key = input.array()?;
         match input.rest.strip_prefix(&[NULL]) {
@@ -55,7 +56,7 @@ pub(super) fn decode(stream: &[u8]) -> Result<Entries, FormatError> {
     if input.rest.is_empty() { Ok(entries) } else { Err(input.error("the end of the file")) }
 }
 
-/// Writes a map; none when it is too large for Java's lengths.
+/// Encodes a map. Returns `None` if a length overflows Java's `int`.
 pub(super) fn encode(entries: &Entries) -> Option<Vec<u8>> {
     let mut stream = MAP_CLASS.to_vec();
     stream.put_f32(LOAD_FACTOR);
@@ -76,9 +77,9 @@ pub(super) fn encode(entries: &Entries) -> Option<Vec<u8>> {
 
 struct Input<'a> {
     rest: &'a [u8],
-    /// Of the whole stream.
+    /// Total stream length.
     length: usize,
-    /// How the next array names its class.
+    /// The expected class descriptor of the next array.
     array_class: &'static [u8],
 }
 

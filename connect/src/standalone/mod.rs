@@ -1,5 +1,5 @@
-//! Standalone mode: a worker without a group and without topics of its own. It keeps configurations and statuses in memory, and
-//! source offsets in a file.
+//! Standalone mode, with no group or internal topics. Configurations and statuses are kept in
+//! memory, and source offsets in a file.
 
 mod java_map;
 mod offset_file;
@@ -26,11 +26,11 @@ use crate::worker::{StartError, Worker, WorkerConfig, WorkerHandle};
 pub use java_map::FormatError;
 pub use offset_file::OffsetFileError;
 
-/// What metrics and messages call the two logs, in the place of topics' names.
+/// Names of the two logs in metrics and messages.
 const CONFIGS: &str = "(configurations)";
 const OFFSETS: &str = "(offsets file)";
 
-/// Why a standalone worker cannot be started.
+/// An error starting a standalone worker.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum StandaloneError {
@@ -40,7 +40,7 @@ pub enum StandaloneError {
     Worker(#[from] StartError),
 }
 
-/// The keys of a worker that standalone mode restricts: a file takes no part in a transaction.
+/// Worker keys restricted in standalone mode, since the offset file is not transactional.
 pub(crate) fn restrictions() -> ConfigDef {
     let disabled = Validator::Custom(|value| {
         let is_disabled = value.eq_ignore_ascii_case("disabled");
@@ -52,11 +52,13 @@ pub(crate) fn restrictions() -> ConfigDef {
 }
 
 impl Worker {
-    /// Starts a standalone worker with its source offsets in the file `offsets`; the group and the topics of `config` are not
-    /// used. As after [`Worker::start_idle`], no connector runs before [`WorkerHandle::run_connectors`].
+    /// Starts a standalone worker with its source offsets in the file `offsets`; the group and the
+    /// topics of `config` are not used. As after [`Worker::start_idle`], no connector runs before
+    /// [`WorkerHandle::run_connectors`].
     ///
     /// # Errors
-    /// As [`Worker::start`], and when the file is damaged, cannot be written, or is another worker's.
+    /// As [`Worker::start`], and when the file is damaged, cannot be written, or is another
+    /// worker's.
     pub async fn start_standalone(
         config: WorkerConfig,
         offsets: &Path,

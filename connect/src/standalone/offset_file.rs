@@ -1,7 +1,6 @@
-//! The file of a standalone worker's source offsets (`offset.storage.file.filename`).
+//! A standalone worker's offset file (`offset.storage.file.filename`).
 //!
-//! It is replaced as a whole by a rename, so that a crash leaves the old offsets or the new ones. The lock is therefore on a
-//! file beside it, which stays.
+//! The file is replaced atomically by a rename, so the lock is held on a separate file.
 
 mod disk;
 
@@ -16,10 +15,10 @@ use super::java_map::{self, Entries, FormatError};
 use crate::api::{OffsetMap, canonical};
 use crate::kafka::LogRecord;
 
-/// Room for some hundred thousand source partitions.
+/// Enough for several hundred thousand source partitions.
 const MAX_FILE_BYTES: u64 = 64 << 20;
 
-/// Why the file of offsets cannot be used.
+/// An error accessing the offset file.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum OffsetFileError {
@@ -41,12 +40,12 @@ pub enum OffsetFileError {
     Format { path: PathBuf, error: FormatError },
 }
 
-/// The file, locked, and what it holds.
+/// A locked offset file and its contents.
 #[derive(Debug)]
 pub(crate) struct OffsetFile {
     path: PathBuf,
     entries: Entries,
-    /// The keys that the file had at first, by connector and partition. Kafka's JSON has other escapes than ours, and a
+    /// The file's original keys, by connector and partition. Kafka escapes JSON differently, and a
     /// partition must not get a second key.
     stored_keys: BTreeMap<(String, String), Vec<Bytes>>,
     /// None once the file is closed.
@@ -56,7 +55,7 @@ pub(crate) struct OffsetFile {
 impl OffsetFile {
     /// Locks and reads the file; one that is missing or empty has no offsets. Blocks.
     pub(crate) fn open(path: &Path) -> Result<OffsetFile, OffsetFileError> {
-        // A link stays a link, and all names of a file have one lock.
+        // Resolve symlinks, to preserve them and to share one lock among all paths.
         let path = disk::resolve(path).map_err(failed("find", path))?;
         if fs::symlink_metadata(&path).is_ok_and(|metadata| !metadata.is_file()) {
             return Err(OffsetFileError::NotRegular(path));
@@ -68,7 +67,7 @@ impl OffsetFile {
             stored_keys.entry(partition).or_default().push(key.clone());
         }
         let mut file = OffsetFile { entries, stored_keys, path, lock: Some(lock) };
-        // A file that cannot be replaced is found before a source has sent anything.
+        // Detect an unwritable file before any source produces records.
         file.write(&[])?;
         Ok(file)
     }
@@ -78,7 +77,7 @@ impl OffsetFile {
         entries.map(|(key, value)| LogRecord { key: Some(key), value: Some(value) })
     }
 
-    /// Sets offsets, removes those without a value, and returns when that is on the disk. Blocks.
+    /// Durably writes offsets, removing those without a value. Blocks.
     pub(crate) fn write(&mut self, records: &[LogRecord]) -> Result<(), OffsetFileError> {
         if self.lock.is_none() {
             return Err(OffsetFileError::Closed(self.path.clone()));
@@ -102,7 +101,7 @@ impl OffsetFile {
         Ok(())
     }
 
-    /// Leaves the file to the next worker. A task that was abandoned can write no more.
+    /// Releases the file and prevents further writes by abandoned tasks.
     pub(crate) fn close(&mut self) {
         self.lock = None;
     }
@@ -115,7 +114,7 @@ pub(super) fn failed(
     move |error| OffsetFileError::Io { action, path: path.to_owned(), error }
 }
 
-/// The connector and the partition of a key, however its JSON is written.
+/// Parses a key's connector and partition, normalizing the JSON.
 fn partition_of(key: &[u8]) -> Option<(String, String)> {
     let (connector, partition): (String, OffsetMap) = serde_json::from_slice(key).ok()?;
     Some((connector, canonical(&partition)))

@@ -1,4 +1,5 @@
-//! Takes a record through the transformations. One that cannot be transformed goes to the error handler, as it was in Kafka.
+//! Applies transformations to a record. On failure, the error handler gets the original Kafka
+//! record.
 
 use std::time::Duration;
 
@@ -14,7 +15,8 @@ impl Chain {
         self.0.is_empty()
     }
 
-    /// `None` for a record that was dropped or given up. `consumed` is where the record of a sink is in Kafka.
+    /// Returns `None` if the record was filtered out or skipped. `consumed` is a sink record's
+    /// Kafka position.
     pub(crate) async fn apply(
         &self,
         errors: &ErrorHandler,
@@ -26,7 +28,7 @@ impl Chain {
         }
         let (topic, timestamp_ms) = (record.topic.clone(), record.timestamp_ms);
         let offset = consumed.map(|(_, offset, _)| offset);
-        // A transformation uses its record up, so only a copy can be tried again.
+        // Transformations consume the record, so retries need a copy.
         let may_retry = errors.policy.retry_timeout != Some(Duration::ZERO);
         for link in &self.0 {
             let applied = match may_retry {
@@ -51,7 +53,7 @@ impl Chain {
         Ok(Some(record))
     }
 
-    /// As [`Chain::apply`]. The record keeps its place in Kafka, whatever becomes of its topic (KIP-793).
+    /// Like [`Chain::apply`], but preserves the original Kafka coordinates (KIP-793).
     pub(crate) async fn apply_to_sink(
         &self,
         errors: &ErrorHandler,

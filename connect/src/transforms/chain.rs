@@ -1,4 +1,4 @@
-//! Makes the transformations of a connector, each with its predicate.
+//! Builds a connector's transformations and their predicates.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,11 +18,11 @@ pub(super) struct Link {
     pub alias: String,
     pub class: &'static str,
     pub transformation: Box<dyn Transformation>,
-    /// A predicate, and the answer for which a record is transformed.
+    /// A predicate and the result that enables the transformation.
     pub condition: Option<(Arc<dyn Predicate>, bool)>,
 }
 
-/// The predicates by alias; none for one that could not be made.
+/// Predicates by alias. `None` if construction failed.
 type Predicates<'a> = BTreeMap<&'a str, Option<Arc<dyn Predicate>>>;
 
 /// The keys of one transformation or predicate.
@@ -34,7 +34,7 @@ struct Part<'a> {
 
 impl Chain {
     /// # Errors
-    /// The keys that are wrong by themselves, if there are any; else all that do not go together.
+    /// Reports individually invalid keys or, if there are none, conflicting keys.
     pub(crate) fn make(plugins: &Plugins, config: &Config) -> Result<Chain, Vec<ConfigProblem>> {
         let (_, mut problems) = def(plugins, config).parse(config);
         problems
@@ -54,7 +54,7 @@ impl Chain {
         if problems.is_empty() { Ok(chain) } else { Err(problems) }
     }
 
-    /// The topic that the records of `topic` have in the end; `None` when that depends on each record.
+    /// Returns the final topic for records of `topic`, or `None` if it varies by record.
     pub(crate) fn route(&self, topic: String) -> Option<String> {
         self.0.iter().try_fold(topic, |topic, link| {
             let routed = link.transformation.route(&topic);
@@ -92,7 +92,7 @@ impl Part<'_> {
         ConfigProblem::invalid(&format!("{}{key}", self.prefix), why)
     }
 
-    /// A plugin does not say which of its keys an error is about.
+    /// Plugin errors do not identify a key.
     fn refused(&self, error: DataError) -> ConfigProblem {
         let message = format!("{} does not work: {error}", self.prefix.trim_end_matches('.'));
         ConfigProblem { key: format!("{}{TYPE}", self.prefix), message }

@@ -8,10 +8,10 @@ pub(super) const TYPE: &str = "type";
 pub(super) const PREDICATE: &str = "predicate";
 pub(super) const NEGATE: &str = "negate";
 
-/// Most transformations of a connector, and most predicates.
+/// Maximum number of transformations, and of predicates, per connector.
 pub(super) const MAX_ALIASES: usize = 100;
 
-/// What `list`, which is `transforms` or `predicates`, names.
+/// Returns the aliases in `list`, which is `transforms` or `predicates`.
 pub(super) fn aliases<'a>(
     config: &'a Config,
     list: &str,
@@ -20,7 +20,7 @@ pub(super) fn aliases<'a>(
     text.split_terminator(',').map(str::trim)
 }
 
-/// The keys of all of them, under their full names.
+/// Defines the fully prefixed keys of all transformations and predicates.
 pub(crate) fn def(plugins: &Plugins, config: &Config) -> ConfigDef {
     let mut all = ConfigDef::new();
     for (list, group) in [(TRANSFORMS, "Transforms"), (PREDICATES, "Predicates")] {

@@ -1,7 +1,8 @@
-//! The transformations of a connector: `transforms=a,b`, `transforms.a.type=…`, and the same for `predicates`.
+//! The transformations of a connector: `transforms=a,b`, `transforms.a.type=…`, and the same for
+//! `predicates`.
 //!
-//! * `keys`: the configuration keys that the named classes bring along.
-//! * `chain`: makes them; `apply`: takes a record through them.
+//! * `keys`: configuration keys of the selected classes.
+//! * `chain`: builds the chain. `apply`: applies it to a record.
 
 mod apply;
 mod chain;

@@ -1,9 +1,9 @@
-//! A connector's configuration: it is defined, explained and checked.
+//! Checks that a connector's configuration is defined, documented and validated.
 
 use connect_api::Connector;
 use connect_api::config::Config;
 
-/// Checks what a person sees of a connector before it runs, and gives the configurations of its tasks.
+/// Checks a connector's user-facing definition and returns its task configurations.
 pub(crate) fn check(connector: &dyn Connector, config: &Config, max_tasks: u32) -> Vec<Config> {
     let def = connector.config_def();
     for key in def.keys() {

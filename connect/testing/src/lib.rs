@@ -1,14 +1,15 @@
-//! What every connector has to do, as tests for whoever writes one.
+//! Conformance tests for connector authors.
 //!
-//! A test says how to make the connector and how to look into the system behind it ([`SourceUnderTest`], [`SinkUnderTest`]), and calls
-//! [`check_source`] or [`check_sink`]. These drive the tasks as a worker does, without Kafka: they start them at each offset, drop polls in
-//! the middle, end tasks without a farewell, send batches again, pause tasks, and stall the system behind a sink. They panic with a sentence
-//! that says what the connector did wrong.
+//! Implement [`SourceUnderTest`] or [`SinkUnderTest`] to create the connector and inspect its
+//! external system, then call [`check_source`] or [`check_sink`]. They drive tasks like a worker,
+//! without Kafka: resuming from each offset, cancelling polls, killing and pausing tasks,
+//! redelivering batches, and stalling a sink's system. They panic with a description of any
+//! violation.
 //!
-//! The interfaces do not show a task's memory. The checks see the size of a poll, and what the test can say of its system
-//! ([`SourceUnderTest::handed_out`], [`SinkUnderTest::stall`]).
+//! Task memory is not observable, so the checks rely on poll sizes and on
+//! [`SourceUnderTest::handed_out`] and [`SinkUnderTest::stall`].
 //!
-//! Nothing here asserts on time; a call that does not end within [`PATIENCE`] counts as one that never does.
+//! There are no timing assertions. A call that exceeds [`PATIENCE`] counts as hung.
 
 mod definition;
 mod sink;
@@ -19,19 +20,20 @@ use std::time::Duration;
 pub use sink::{SinkUnderTest, check_sink};
 pub use source::{Position, SourceUnderTest, check_source};
 
-/// Longest wait for any call of a plugin.
+/// Timeout for any plugin call.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
-/// How long a task is paused, or its system stalled. On a slow machine a mistake may stay unseen, but no right connector fails.
+/// Duration of a pause or stall. A slow machine may miss a bug, but never fails a correct
+/// connector.
 const PAUSE: Duration = Duration::from_millis(300);
 
-/// Records that a task may hold, unless its test says otherwise.
+/// Default limit on the records that a task may buffer.
 const MAX_BUFFERED: usize = 100;
 
-/// Wait after a retriable error. Without a wait, a task that fails at once would keep every timer from running.
+/// Backoff after a retriable error, so that a task that fails immediately cannot starve timers.
 const BACK_OFF: Duration = Duration::from_millis(10);
 
-/// The result of a call that has to end.
+/// Awaits a call, panicking on timeout.
 async fn in_time<T>(what: &str, call: impl Future<Output = T>) -> T {
     match tokio::time::timeout(PATIENCE, call).await {
         Ok(result) => result,

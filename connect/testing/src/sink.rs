@@ -1,4 +1,4 @@
-//! The checks of sinks.
+//! Sink conformance checks.
 
 mod pressure;
 #[cfg(test)]
@@ -17,44 +17,44 @@ use parking_lot::Mutex;
 
 use crate::{BACK_OFF, MAX_BUFFERED, definition, in_time};
 
-/// Records of each batch.
+/// Records per batch.
 const BATCH: i64 = 10;
 
-/// A sink, and the system that it writes.
+/// A sink connector and its external system.
 pub trait SinkUnderTest: Send {
     fn connector(&self) -> Box<dyn SinkConnector>;
 
-    /// A configuration by which one task writes the records of [`SinkUnderTest::record`]. If the task lets only closed files be
-    /// committed, they must close by the clock ([`SinkTask::wakes_at`]).
+    /// Returns a single-task configuration for the records of [`SinkUnderTest::record`]. A task
+    /// that commits only closed files must close them on a timer ([`SinkTask::wakes_at`]).
     fn config(&self) -> Config;
 
-    /// The record at this offset of partition 0 of the topic that the test has chosen.
+    /// Returns the record at `offset` in partition 0 of the test's topic.
     fn record(&self, offset: i64) -> SinkRecord;
 
-    /// The offsets of the records that the system has; one that it has twice counts twice.
+    /// Returns the offsets of all stored records, including duplicates.
     fn stored(&self) -> BoxFuture<'_, Vec<i64>>;
 
-    /// Whether a record that is written again is there once.
+    /// Returns whether redelivered records are deduplicated.
     fn writes_once(&self) -> bool {
         false
     }
 
-    /// Whether [`SinkUnderTest::stored`] gives the records in the order in which they were written.
+    /// Returns whether [`SinkUnderTest::stored`] preserves write order.
     fn keeps_order(&self) -> bool {
         false
     }
 
-    /// Makes writes to the system wait until what is returned is dropped, if the test can do that.
+    /// Blocks writes to the system until the returned guard is dropped, if supported.
     fn stall(&self) -> BoxFuture<'_, Option<Box<dyn Send>>> {
         Box::pin(std::future::ready(None))
     }
 
-    /// The most records that a task with this configuration takes while its system is stalled.
+    /// Returns the maximum number of records that a task accepts while its system is stalled.
     fn max_buffered(&self) -> usize {
         MAX_BUFFERED
     }
 
-    /// A record at this offset that the system does not take, if there is one such.
+    /// Returns a record at this offset that the system rejects, if there is one.
     fn bad_record(&self, _offset: i64) -> Option<SinkRecord> {
         None
     }
@@ -75,20 +75,20 @@ impl ErrantRecordReporter for Errant {
     }
 }
 
-/// A running task, and what a worker knows of it.
+/// A running task and its worker-side state.
 struct Running {
     task: Box<dyn SinkTask>,
     partition: TopicPartition,
     errant: Arc<Errant>,
-    /// The offset at which the worker goes on.
+    /// The next offset to deliver.
     next: i64,
     committed: i64,
 }
 
-/// Checks that a sink has everything in its system that it lets be committed, however its tasks end or wait.
+/// Checks that a sink has stored every record it commits, across stops, crashes and pauses.
 ///
 /// # Panics
-/// When it does not.
+/// If a check fails.
 pub async fn check_sink(test: &mut dyn SinkUnderTest) {
     // A task that flushes and stops.
     let mut first = start(test, 0).await;
@@ -98,14 +98,14 @@ pub async fn check_sink(test: &mut dyn SinkUnderTest) {
     close(first).await;
     holds(test, 0..BATCH).await;
 
-    // One that is killed after it has written, and before anything is committed: the batch comes again.
+    // A task killed between writing and committing, so the batch is redelivered.
     let mut killed = start(test, BATCH).await;
     put_up_to(test, &mut killed, 2 * BATCH).await;
     drop(killed);
     let mut next = start(test, BATCH).await;
     put_up_to(test, &mut next, 2 * BATCH).await;
     assert_eq!(flush(test, &mut next).await, 2 * BATCH);
-    // And one that is killed right after a commit.
+    // A task killed right after a commit.
     drop(next);
     holds(test, 0..2 * BATCH).await;
     if test.writes_once() {
@@ -116,7 +116,7 @@ pub async fn check_sink(test: &mut dyn SinkUnderTest) {
     reports_what_it_cannot_write(test, committed).await;
 }
 
-/// What a worker consumes from where the task stands.
+/// Delivers records from the task's position up to `end`.
 async fn put_up_to(test: &dyn SinkUnderTest, running: &mut Running, end: i64) {
     put(running, (running.next..end).map(|offset| test.record(offset)).collect()).await;
 }
@@ -136,7 +136,7 @@ async fn start(test: &dyn SinkUnderTest, committed: i64) -> Running {
     let opened = OpenedPartition { partition: partition.clone(), committed: Some(committed) };
     let begins = in_time("opening a partition", task.open(&[opened])).await;
     let begins = begins.unwrap_or_else(|error| panic!("a partition cannot be opened: {error}"));
-    // A sink that keeps its offsets with its data may know better where to begin.
+    // A sink that stores offsets with its data may override the start.
     let next = begins.get(&partition).copied().unwrap_or(committed);
     assert!(next >= 0, "it begins at {next}");
     Running { task, partition, errant, next, committed }
@@ -153,7 +153,8 @@ async fn put(running: &mut Running, records: Vec<SinkRecord>) {
     running.next = records.last().map_or(running.next, |last| last.offset + 1);
 }
 
-/// Gives how far may be committed. A task that holds records back, such as in an open file, is woken for as long as it asks for that.
+/// Returns the committable offset. Wakes a task that buffers records, such as in an open file, for
+/// as long as it requests.
 async fn flush(test: &dyn SinkUnderTest, running: &mut Running) -> i64 {
     let flushing = async {
         loop {

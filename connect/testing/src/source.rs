@@ -1,4 +1,4 @@
-//! The checks of sources.
+//! Source conformance checks.
 
 mod in_system;
 mod pressure;
@@ -20,49 +20,50 @@ use futures_util::future::BoxFuture;
 
 use crate::{BACK_OFF, MAX_BUFFERED, definition, in_time};
 
-/// Things in the system behind the source when the checks begin.
+/// Initial number of items in the source system.
 const FIRST: usize = 20;
-/// Things that are added while a task runs.
+/// Number of items added while a task runs.
 const MORE: usize = 5;
 
-/// Who knows how far a source has read.
+/// Where a source's read position is stored.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub enum Position {
-    /// The offsets in Kafka alone: a task can begin at any of them, as often as it likes.
+    /// Only in Kafka's offsets. A task can resume from any offset, any number of times.
     InOffsets,
-    /// The system, as a queue or a replication slot does: it forgets what a task has acknowledged, and nothing can be read again after
-    /// that. The function returns which thing a record stands for; the first that was added is 0.
+    /// In the external system, like a queue or replication slot, which discards acknowledged data.
+    /// The function returns a record's zero-based item index.
     InSystem(fn(&SourceRecord) -> usize),
 }
 
-/// A source, and the system that it reads.
+/// A source connector and its external system.
 pub trait SourceUnderTest: Send {
     fn connector(&self) -> Box<dyn SourceConnector>;
 
-    /// A configuration by which one task reads everything that [`SourceUnderTest::add`] adds.
+    /// Returns a single-task configuration that reads everything from [`SourceUnderTest::add`].
     fn config(&self) -> Config;
 
-    /// Adds so many things to the system, of which each is to become one record, in this order.
+    /// Adds `count` items to the system. Each must become one record, in order.
     fn add(&mut self, count: usize) -> BoxFuture<'_, ()>;
 
-    /// Which checks the source gets.
+    /// Returns where the position is stored, which selects the checks.
     fn position(&self) -> Position {
         Position::InOffsets
     }
 
-    /// The most records that a task with this configuration gives in one poll, or reads ahead. The backlog of a check is three times that.
+    /// Returns the maximum number of records per poll or read-ahead. Checks use a backlog three
+    /// times as large.
     fn max_buffered(&self) -> usize {
         MAX_BUFFERED
     }
 
-    /// How many things tasks have fetched from the system so far, if it can say. One that was fetched twice counts twice.
+    /// Returns the number of items fetched from the system so far, including repeats, if known.
     fn handed_out(&self) -> Option<usize> {
         None
     }
 }
 
-/// The offsets that Kafka has of a source.
+/// A source's committed offsets.
 #[derive(Clone, Debug, Default)]
 struct Committed(BTreeMap<String, OffsetMap>);
 
@@ -78,15 +79,16 @@ impl OffsetReader for Committed {
     }
 }
 
-/// What of a record must be the same whenever it is read.
+/// Returns the parts of a record that must be identical on every read.
 fn content(record: &SourceRecord) -> (SchemaAndValue, SchemaAndValue) {
     (record.record.key.clone(), record.record.value.clone())
 }
 
-/// Checks that a source gives each thing as a record, in order, goes on after any of them, and waits while it is not polled.
+/// Checks that a source emits all items in order, resumes after any of them, and waits while not
+/// polled.
 ///
 /// # Panics
-/// When it does not.
+/// If a check fails.
 pub async fn check_source(test: &mut dyn SourceUnderTest) {
     if let Position::InSystem(number_of) = test.position() {
         return in_system::check(test, number_of).await;
@@ -112,14 +114,14 @@ async fn start(test: &dyn SourceUnderTest, offsets: Committed) -> Box<dyn Source
     task
 }
 
-/// A poll whose records Kafka takes at once.
+/// Polls and immediately acknowledges the records.
 async fn poll(task: &mut dyn SourceTask) -> Vec<SourceRecord> {
     let polled = poll_only(task).await;
     acknowledge(task, polled.len());
     polled
 }
 
-/// Kafka has so many more records. Their offsets there rise, also from one task to the next.
+/// Acknowledges `count` more records, with offsets that increase across tasks.
 fn acknowledge(task: &mut dyn SourceTask, count: usize) {
     static NEXT: AtomicI64 = AtomicI64::new(0);
     if count > 0 && task.wants_acknowledgements() {
@@ -163,7 +165,7 @@ async fn goes_on_after_each_record(test: &dyn SourceUnderTest, all: &[SourceReco
     }
 }
 
-/// A task that is paused or stopped drops the poll that it waits for.
+/// Pausing or stopping a task cancels its pending poll.
 async fn loses_nothing_when_polls_are_dropped(test: &dyn SourceUnderTest, all: &[SourceRecord]) {
     let mut task = start(test, Committed::default()).await;
     let (mut found, mut random) = (Vec::new(), fastrand::Rng::with_seed(1));
@@ -182,7 +184,7 @@ async fn loses_nothing_when_polls_are_dropped(test: &dyn SourceUnderTest, all: &
     assert!(same, "records are missing, or come twice, where polls were dropped");
 }
 
-/// Returns the offsets after what it has added.
+/// Returns the offsets after the added items.
 async fn reads_what_comes_later(test: &mut dyn SourceUnderTest, all: &[SourceRecord]) -> Committed {
     let mut offsets = Committed::default();
     all.iter().for_each(|record| offsets.take(record));

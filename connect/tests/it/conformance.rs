@@ -1,4 +1,4 @@
-//! The file connectors do what every connector has to do.
+//! Conformance tests for the file connectors.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! Workers that are cut off in the middle of their work.
+//! Worker crashes.
 
 use std::time::Duration;
 
@@ -6,11 +6,11 @@ use serde_json::json;
 
 use crate::support::{Platform, append};
 
-/// Each of these cuts costs the session timeout of the sink's group.
+/// Each crash costs one session timeout of the sink's group.
 const CUTS: usize = 2;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_that_is_killed_loses_nothing_and_its_sink_writes_nothing_twice() {
+async fn killed_worker_loses_nothing_and_sink_writes_no_duplicates() {
     let mut platform = Platform::without_worker().await;
     let source = json!({ "connector.class": "FileStreamSource", "file": "in.txt", "topic": "t" });
     let sink = json!({
@@ -28,7 +28,7 @@ async fn a_worker_that_is_killed_loses_nothing_and_its_sink_writes_nothing_twice
         platform.start_worker_apart().await;
         platform.put("/connectors/source/config", Some(source.clone())).await;
         platform.put("/connectors/sink/config", Some(sink.clone())).await;
-        // Until the sink has written some of this round, and its partition has come to it.
+        // Wait until the sink is assigned its partition and has written part of this round.
         let seen = std::fs::metadata(platform.file("out.txt")).map_or(0, |file| file.len());
         crate::support::eventually("out.txt grows", || async {
             let length = std::fs::metadata(platform.file("out.txt")).map_or(0, |file| file.len());
@@ -56,7 +56,7 @@ async fn a_worker_that_is_killed_loses_nothing_and_its_sink_writes_nothing_twice
     // Every record of the topic is there once and in order.
     let offsets: Vec<usize> = lines.iter().map(|(offset, _)| *offset).collect();
     assert_eq!(offsets, (0..lines.len()).collect::<Vec<_>>());
-    // Every line was read; what the source had not committed it has read again, from a line's start.
+    // Every line was read. Uncommitted input was reread from a line boundary.
     let mut next = 0;
     for (_, value) in &lines {
         let number: usize = value.strip_prefix("line ").unwrap().parse().unwrap();

@@ -1,4 +1,4 @@
-//! Records that a sink cannot handle, and a dead-letter topic that does not take them as they are.
+//! Failed sink records that the dead-letter topic rejects.
 
 use client::{Admin, ConfigOp, NewTopic, Producer, ProducerConfig, ProducerRecord};
 use serde_json::json;
@@ -38,7 +38,7 @@ async fn start_sink(platform: &Platform) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_record_whose_letter_is_refused_is_read_again() {
+async fn rereads_record_whose_dead_letter_is_rejected() {
     let mut platform = Platform::start().await;
     let admin = platform.client().admin();
     create(&admin, "events", LARGE).await;
@@ -59,11 +59,11 @@ async fn a_record_whose_letter_is_refused_is_read_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_record_that_is_too_large_for_a_letter_does_not_stop_the_sink() {
+async fn oversized_dead_letter_does_not_stop_sink() {
     let mut platform = Platform::start().await;
     let admin = platform.client().admin();
     create(&admin, "events", 2 * LARGE).await;
-    // The producer refuses the first record, the topic the second.
+    // The producer rejects the first record, and the topic rejects the second.
     create(&admin, "broken", 5_000).await;
     let values = ["x".repeat(LARGE), "y".repeat(10_000), "1".into()];
     produce(&platform, values.into()).await;
@@ -86,7 +86,7 @@ async fn a_record_that_is_too_large_for_a_letter_does_not_stop_the_sink() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_record_without_a_key_does_not_stop_a_sink_whose_letters_are_compacted() {
+async fn keyless_record_does_not_stop_sink_with_compacted_dead_letter_topic() {
     let mut platform = Platform::start().await;
     let admin = platform.client().admin();
     create(&admin, "events", LARGE).await;

@@ -1,4 +1,4 @@
-//! What goes wrong, and what becomes of it.
+//! Error handling.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ async fn produce(platform: &Platform, topic: &'static str, values: &[&'static st
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn broken_records_go_to_the_dead_letter_topic_and_the_others_on() {
+async fn dead_letters_invalid_records_and_delivers_the_rest() {
     let mut platform = Platform::start().await;
     let config = json!({
         "connector.class": "FileStreamSink",
@@ -51,7 +51,7 @@ async fn broken_records_go_to_the_dead_letter_topic_and_the_others_on() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_broken_record_fails_its_task_alone_and_a_restart_after_repair_goes_on() {
+async fn invalid_record_fails_only_its_task_and_restart_resumes() {
     let mut platform = Platform::start().await;
     let config = json!({
         "connector.class": "FileStreamSink",
@@ -78,7 +78,7 @@ async fn a_broken_record_fails_its_task_alone_and_a_restart_after_repair_goes_on
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_missing_file_is_note_and_an_unreadable_one_fails_the_task() {
+async fn missing_file_is_reported_and_unreadable_file_fails_task() {
     let mut platform = Platform::start().await;
     let config = json!({ "connector.class": "FileStreamSource", "file": "in.txt", "topic": "t" });
     assert_eq!(platform.put("/connectors/source/config", Some(config)).await.0, 201);
@@ -109,7 +109,7 @@ async fn a_missing_file_is_note_and_an_unreadable_one_fails_the_task() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_not_delivered_when_a_source_was_stopped_is_read_again() {
+async fn rereads_undelivered_records_after_stop() {
     let mut platform = Platform::start().await;
     let admin = platform.client().admin();
     admin.create_topics(vec![client::NewTopic::new("t").with_partitions(1)]).await.unwrap();
@@ -119,7 +119,7 @@ async fn what_was_not_delivered_when_a_source_was_stopped_is_read_again() {
     });
     platform.put("/connectors/source/config", Some(config)).await;
     platform.until_idle("source").await;
-    // The topic takes nothing now: it has one replica.
+    // The topic now rejects writes, since it has only one replica.
     let minimum = |op| vec![("min.insync.replicas".to_owned(), op)];
     admin.alter_topic_configs("t", minimum(client::ConfigOp::Set("2".to_owned()))).await.unwrap();
     append(&platform.file("in.txt"), "4\n5\n6\n");
@@ -142,7 +142,7 @@ async fn what_was_not_delivered_when_a_source_was_stopped_is_read_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn lines_beside_one_that_is_too_long_are_delivered() {
+async fn delivers_lines_around_oversized_line() {
     let mut platform = Platform::start().await;
     let admin = platform.client().admin();
     admin.create_topics(vec![client::NewTopic::new("t").with_partitions(1)]).await.unwrap();
@@ -165,7 +165,7 @@ async fn lines_beside_one_that_is_too_long_are_delivered() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_stops_though_its_broker_is_away() {
+async fn worker_stops_while_broker_is_down() {
     let mut platform = Platform::start().await;
     append(&platform.file("in.txt"), "1\n");
     let config = json!({ "connector.class": "FileStreamSource", "file": "in.txt", "topic": "t" });

@@ -1,4 +1,4 @@
-//! A converter whose registry is away.
+//! Converters during a registry outage.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -49,7 +49,7 @@ impl ConverterPlugin for Registry {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_record_is_skipped_while_the_registry_is_away() {
+async fn skips_no_record_during_registry_outage() {
     let mut platform = Platform::without_worker().await;
     let (mut worker, registry) = (platform.worker_config(), Registry::default());
     worker.plugins.add([Plugin::Converter("Registry", Arc::new(registry.clone()))]);
@@ -71,7 +71,7 @@ async fn no_record_is_skipped_while_the_registry_is_away() {
 
 /// Otherwise each of the restarts would write it again.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_sink_commits_what_it_has_written_before_it_starts_again() {
+async fn sink_commits_before_restarting() {
     let mut platform = Platform::without_worker().await;
     let (mut worker, registry) = (platform.worker_config(), Registry::default());
     worker.plugins.add([Plugin::Converter("Registry", Arc::new(registry.clone()))]);

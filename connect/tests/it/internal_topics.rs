@@ -32,7 +32,7 @@ async fn a_worker_starts_though_everything_in_its_topics_has_expired() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_topic_that_loses_old_records_is_none_for_a_worker() {
+async fn rejects_non_compacted_internal_topic() {
     let platform = Platform::without_worker().await;
     let client = platform.client();
     let start = |name: &'static str, policy: &'static str| {
@@ -54,7 +54,7 @@ async fn a_topic_that_loses_old_records_is_none_for_a_worker() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_config_topic_with_several_partitions_is_refused() {
+async fn rejects_config_topic_with_multiple_partitions() {
     let platform = Platform::without_worker().await;
     let topic = TopicSpec::internal("connect-configs", 2, 1);
     topic.create(&platform.client().admin()).await.unwrap();
@@ -105,7 +105,7 @@ async fn records_that_cannot_be_read_are_skipped_and_counted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn uniform_topics_are_made_whatever_else_their_keys_say() {
+async fn uniform_topics_ignore_conflicting_keys() {
     let platform = Platform::without_worker().await;
     let mut config = platform.worker_config();
     let ignored = [

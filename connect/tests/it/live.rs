@@ -1,4 +1,4 @@
-//! Connectors whose system has a say: in whether a configuration works, and in how many tasks there are.
+//! Connectors whose validation and task count depend on an external system.
 
 use reqwest::Method;
 use serde_json::json;
@@ -21,7 +21,7 @@ async fn start(validation_timeout_ms: &str) -> Platform {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_person_is_refused_and_what_is_declared_waits_for_its_database() {
+async fn rest_request_is_rejected_but_declared_connector_waits_for_database() {
     let mut platform = start("60000").await;
     let database = platform.file("db");
     let mut config = json!({ "name": "a", "connector.class": "Shop", "tasks.max": "5", "database": database, "pass": "p" });
@@ -45,7 +45,7 @@ async fn a_person_is_refused_and_what_is_declared_waits_for_its_database() {
     platform.until_state("a", Some(1), "RUNNING").await;
     assert_eq!(platform.get("/connectors/a/tasks").await.1[1]["config"]["url"], "shop/customers/p");
 
-    // A task whose database is away when it starts is started again, too.
+    // A task is also restarted if its database is unavailable at startup.
     std::fs::rename(&database, platform.file("away")).unwrap();
     platform.request(Method::POST, "/connectors/a/tasks/0/restart", None).await;
     platform.until_state("a", Some(0), "FAILED").await;
@@ -55,7 +55,7 @@ async fn a_person_is_refused_and_what_is_declared_waits_for_its_database() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_check_that_hangs_is_given_up() {
+async fn hanging_check_times_out() {
     let mut platform = start("50").await;
     let config = json!({ "name": "a", "connector.class": "Shop", "hangs": "true" });
     for path in [VALIDATE, "/connectors/a/config"] {

@@ -1,4 +1,4 @@
-//! Workers with `rest.authentication=cluster`, in a group with one that is still open.
+//! Workers with `rest.authentication=cluster` in a group with an unauthenticated worker.
 
 use broker_testing::certificates::{Properties, with};
 use broker_testing::protected::ProtectedBroker;
@@ -19,7 +19,7 @@ async fn worker(cluster: &ProtectedBroker, files: &TempDir, keys: Properties) ->
     worker
 }
 
-/// Sends `METHOD URL`, and again while the workers rebalance.
+/// Sends `METHOD URL`, retrying during rebalances.
 async fn send(keys: &Properties, request: String) -> (u16, Value) {
     let (method, url) = request.split_once(' ').unwrap();
     let http = transport::http::client(keys).unwrap().build().unwrap();
@@ -38,7 +38,7 @@ async fn send(keys: &Properties, request: String) -> (u16, Value) {
 }
 
 #[tokio::test]
-async fn rights_on_the_group_decide_and_changes_reach_a_leader_of_either_kind() {
+async fn enforces_group_acls_and_forwards_to_secured_or_open_leader() {
     tokio::time::timeout(3 * PATIENCE, Box::pin(ask_workers_of_both_kinds())).await.unwrap();
 }
 

@@ -1,4 +1,4 @@
-//! Offsets, shown and edited, of sources and sinks.
+//! Reading and altering source and sink offsets.
 
 use reqwest::Method;
 use serde_json::json;
@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::support::{Platform, append};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_sources_offsets_are_kafkas_and_can_be_edited_when_it_is_stopped() {
+async fn source_offsets_match_kafka_and_are_editable_when_stopped() {
     let mut platform = Platform::start().await;
     append(&platform.file("in.txt"), "one\ntwo\n");
     let config = json!({ "connector.class": "FileStreamSource", "file": "in.txt", "topic": "t" });
@@ -42,7 +42,7 @@ async fn a_sources_offsets_are_kafkas_and_can_be_edited_when_it_is_stopped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_sink_whose_offsets_are_moved_follows_them() {
+async fn sink_honors_altered_offsets() {
     let mut platform = Platform::start().await;
     append(&platform.file("in.txt"), "one\ntwo\n");
     let source = json!({ "connector.class": "FileStreamSource", "file": "in.txt", "topic": "t" });

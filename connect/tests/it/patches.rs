@@ -1,11 +1,11 @@
-//! Changes of single keys of a configuration.
+//! Configuration patches.
 
 use serde_json::json;
 
 use crate::support::Platform;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn of_two_patches_at_once_none_is_lost() {
+async fn applies_both_concurrent_patches() {
     let mut platform = Platform::start().await;
     let config = json!({ "connector.class": "FileStreamSink", "file": "out.txt", "topics": "t" });
     assert_eq!(platform.put("/connectors/sink/config", Some(config)).await.0, 201);

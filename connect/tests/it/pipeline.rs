@@ -53,7 +53,7 @@ async fn lines_flow_from_file_to_file_and_appended_ones_follow() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_that_starts_again_resumes_where_it_was() {
+async fn restarted_worker_resumes() {
     let mut platform = Platform::start().await;
     append(&platform.file("in.txt"), "one\ntwo\n");
     with_both(&platform).await;
@@ -90,7 +90,8 @@ async fn a_paused_source_reads_nothing_until_it_is_resumed() {
     assert_eq!(status, 202);
     platform.until_state("source", None, "PAUSED").await;
     platform.until_state("source", Some(0), "PAUSED").await;
-    // A poll that had begun before the pause may still end; it ends before the second pause is seen to change nothing.
+    // A poll that had begun before the pause may still end; it ends before the second pause is seen
+    // to change nothing.
     tokio::time::sleep(std::time::Duration::from_millis(500)).await;
     append(&platform.file("in.txt"), "two\n");
     tokio::time::sleep(std::time::Duration::from_millis(500)).await;
@@ -102,7 +103,7 @@ async fn a_paused_source_reads_nothing_until_it_is_resumed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deleted_connector_is_gone_for_good() {
+async fn deleted_connector_stays_deleted() {
     let mut platform = Platform::start().await;
     append(&platform.file("in.txt"), "one\n");
     with_both(&platform).await;
@@ -119,7 +120,7 @@ async fn a_deleted_connector_is_gone_for_good() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_changed_configuration_is_acted_on() {
+async fn applies_changed_configuration() {
     let mut platform = Platform::start().await;
     append(&platform.file("in.txt"), "one\n");
     append(&platform.file("other.txt"), "uno\n");
@@ -135,13 +136,13 @@ async fn a_changed_configuration_is_acted_on() {
         platform.request(Method::PATCH, "/connectors/source/config", Some(patch)).await;
     assert_eq!((status, &info["config"]["batch.size"]), (200, &json!("7")));
     append(&platform.file("in.txt"), "two\n");
-    // What was read of the first file before is not read again.
+    // Lines already read from the first file are not reread.
     platform.until_lines("out.txt", &["0 one", "1 uno", "2 two"]).await;
     platform.stop_worker().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_broker_that_goes_away_for_a_while_is_waited_for() {
+async fn survives_broker_outage() {
     let mut platform = Platform::start().await;
     append(&platform.file("in.txt"), "one\n");
     with_both(&platform).await;

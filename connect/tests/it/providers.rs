@@ -1,4 +1,4 @@
-//! A value of a config provider reaches the connector and its tasks, and nobody else.
+//! Config provider values are visible only to the connector and its tasks.
 
 use connect::config::properties;
 use serde_json::json;

@@ -1,5 +1,5 @@
-//! Public items as programs use them. They build types by literals and match them without a wildcard, so a new field or variant
-//! must not compile here.
+//! Public API compatibility. Struct literals and exhaustive matches make any new field or variant a
+//! compile error.
 
 #![allow(deprecated)]
 
@@ -19,7 +19,7 @@ use connect::runtime::task::TaskStart;
 use connect::runtime::tolerance::Concerned;
 use tokio::sync::mpsc;
 
-/// Builds a struct anew from exactly these fields.
+/// Rebuilds a struct from exactly these fields.
 macro_rules! has_fields {
     ($name:ident: $($field:ident),+) => {
         const _: fn($name) -> $name = |old| $name { $($field: old.$field),+ };
@@ -84,7 +84,7 @@ fn a_file_is_followed_from_a_position() {
 }
 
 #[test]
-fn a_value_has_a_text_without_its_schema() {
+fn formats_value_without_schema() {
     let (value, mut out) = (Value::Array(vec![Value::Int8(1), Value::string("a")]), Vec::new());
     text::append(&mut out, &value);
     assert_eq!((&*text::to_string(&value), &out[..]), ("[1, a]", &b"[1, a]"[..]));

@@ -12,7 +12,7 @@ fn error(code: u16, message: &str) -> (u16, Value) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn requests_are_answered_in_kafkas_shapes() {
+async fn responses_match_kafka() {
     let mut platform = Platform::start().await;
     let (status, root) = platform.get("/").await;
     assert_eq!(status, 200);
@@ -55,7 +55,7 @@ async fn requests_are_answered_in_kafkas_shapes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_cannot_be_is_refused_in_kafkas_words() {
+async fn error_messages_match_kafka() {
     let mut platform = Platform::start().await;
     assert_eq!(platform.get("/nowhere").await, error(404, "HTTP 404 Not Found"));
     let wrong_method = platform.request(Method::DELETE, "/connectors", None).await;
@@ -113,7 +113,7 @@ async fn secrets_are_stored_and_never_shown() {
     {
         assert!(!platform.get(path).await.1.to_string().contains("s3cret"), "{path}");
     }
-    // What was read can be written back without losing the secret: nothing changes.
+    // Writing back the redacted config preserves the secret and changes nothing.
     let shown: std::collections::BTreeMap<String, String> = serde_json::from_value(shown).unwrap();
     let put =
         platform.herder().put_config("a", shown, PutMode::CreateOrUpdate, None).await.unwrap();
@@ -167,7 +167,7 @@ async fn plugins_and_validation_answer_without_kafka() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_program_keeps_its_own_log_levels() {
+async fn externally_managed_log_levels_are_unchanged() {
     let mut platform = Platform::start().await;
     let root = platform.get("/admin/loggers/Root").await;
     assert_eq!((root.0, &root.1["last_modified"]), (200, &Value::Null));
@@ -192,7 +192,7 @@ async fn a_program_keeps_its_own_log_levels() {
 }
 
 #[tokio::test]
-async fn admin_requests_are_answered_where_the_settings_say() {
+async fn serves_admin_on_configured_listeners() {
     let served = async |listeners: &str| {
         let gone = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
         let mut config = WorkerConfig::local(&gone.to_string(), ".");

@@ -1,4 +1,4 @@
-//! What the REST API refuses, whoever asks.
+//! Limits that apply to all REST clients.
 
 use connect::herder::PutMode;
 use connect::{Worker, WorkerConfig};
@@ -20,7 +20,7 @@ fn error(code: u16, reason: &str) -> (u16, Value) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn errors_that_no_handler_sees_have_kafkas_form_too() {
+async fn errors_outside_handlers_use_kafka_format() {
     let mut platform = Platform::start().await;
     let http = transport::http::plain().build().unwrap();
     let create = || http.post(platform.url("/connectors"));
@@ -45,7 +45,7 @@ async fn errors_that_no_handler_sees_have_kafkas_form_too() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_connectors_that_are_not_made_over_rest_have_files_outside_the_folder() {
+async fn rest_connectors_cannot_use_outside_files() {
     let mut platform = Platform::start().await;
     let source =
         |file: &str| json!({ "connector.class": "FileStreamSource", "file": file, "topic": "t" });
@@ -69,8 +69,8 @@ async fn only_connectors_that_are_not_made_over_rest_have_files_outside_the_fold
 }
 
 #[tokio::test]
-async fn a_port_full_of_half_sent_requests_answers_the_next_one() {
-    // The broker is gone: REST answers what it can.
+async fn serves_requests_despite_many_incomplete_ones() {
+    // REST responds even without a broker.
     let gone = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let bootstrap = gone.local_addr().unwrap().to_string();
     drop(gone);

@@ -1,4 +1,4 @@
-//! A worker whose brokers want a login, and connectors with logins of their own.
+//! Broker authentication with worker and per-connector credentials.
 
 use broker_testing::protected::ProtectedBroker;
 use connect::WorkerConfig;
@@ -7,7 +7,7 @@ use serde_json::json;
 use crate::support::{PATIENCE, Platform, append};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn tasks_have_the_workers_login_or_their_connectors() {
+async fn tasks_use_worker_or_connector_credentials() {
     tokio::time::timeout(2 * PATIENCE, Box::pin(run_connectors())).await.unwrap();
 }
 

@@ -1,4 +1,5 @@
-//! A source of the tests' own, for a database that is a file: its first line is the password, each other a table.
+//! A test source with a file as its database. The first line is the password, and the rest are
+//! tables.
 
 use std::sync::mpsc::{Sender, TryRecvError, channel};
 use std::time::Duration;

@@ -47,7 +47,7 @@ async fn a_restart_forgets_connectors_and_keeps_offsets_without_a_topic_or_a_gro
 }
 
 #[tokio::test]
-async fn rest_pauses_restarts_and_deletes_connectors_and_resets_offsets_for_good() {
+async fn rest_manages_connectors_and_persists_offset_resets() {
     let mut platform = Platform::without_worker().await;
     platform.start_standalone_worker().await;
     append(&platform.file("in.txt"), "a\n");

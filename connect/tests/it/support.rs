@@ -1,4 +1,4 @@
-//! A broker and a worker in this process, and what the tests ask of them.
+//! An in-process broker and worker, with test helpers.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -12,7 +12,7 @@ use reqwest::Method;
 use serde_json::Value;
 use tempfile::TempDir;
 
-/// How long anything may take before a test gives up.
+/// Timeout for any test operation.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A broker, and one worker at a time on it.
@@ -20,7 +20,7 @@ pub(crate) struct Platform {
     dir: TempDir,
     broker: TestBroker,
     worker: Option<WorkerHandle>,
-    /// Where a worker runs that is to be killed.
+    /// A separate runtime for a killable worker.
     apart: Option<tokio::runtime::Runtime>,
     /// How often tasks commit offsets.
     pub(crate) flush_interval_ms: u32,
@@ -38,7 +38,7 @@ impl Platform {
         Platform::with_broker_configs(&[]).await
     }
 
-    /// It has no worker yet.
+    /// Starts a platform without a worker.
     pub(crate) async fn with_broker_configs(configs: &[(&str, &str)]) -> Platform {
         // `RUST_LOG=connect=debug` shows what a test's worker does.
         let filter = tracing_subscriber::EnvFilter::from_default_env();
@@ -109,10 +109,10 @@ impl Platform {
         self.apart = Some(apart);
     }
 
-    /// Ends a worker where it stands: nothing of it runs on, commits or closes.
+    /// Kills the worker without committing or closing anything.
     pub(crate) fn kill_worker(&mut self) {
         let apart = self.apart.take().unwrap();
-        // On a thread of its own: a runtime must not wait inside another.
+        // Use a separate thread, since a runtime must not block inside another.
         std::thread::spawn(move || apart.shutdown_timeout(PATIENCE)).join().unwrap();
         self.worker = None;
     }
@@ -131,7 +131,7 @@ impl Platform {
         format!("http://{}{path}", self.worker.as_ref().unwrap().rest_addr())
     }
 
-    /// A request; the answer's status, and its body (null when there is none).
+    /// Sends a request and returns the status and body (null if empty).
     pub(crate) async fn request(
         &self,
         method: Method,
@@ -197,7 +197,7 @@ impl Platform {
         Client::new(ClientConfig::new(&self.bootstrap()))
     }
 
-    /// Writes values to a topic with one partition, which is made if it is not there.
+    /// Produces values to a single-partition topic, creating it if needed.
     pub(crate) async fn produce(&self, topic: &'static str, values: &[Option<&'static str>]) {
         let client = self.client();
         client
@@ -217,7 +217,7 @@ impl Platform {
         producer.close().await.unwrap();
     }
 
-    /// Makes a connector over REST.
+    /// Creates a connector over REST.
     pub(crate) async fn create(&self, name: &str, config: Value) {
         let (status, answer) = self.put(&format!("/connectors/{name}/config"), Some(config)).await;
         assert_eq!(status, 201, "{answer}");
@@ -250,7 +250,7 @@ impl Platform {
     }
 }
 
-/// Tries until it goes well; panics with the last error when that takes too long.
+/// Retries until success. Panics with the last error on timeout.
 pub(crate) async fn eventually<T, F>(what: &str, mut attempt: impl FnMut() -> F) -> T
 where
     F: Future<Output = Result<T, String>>,

@@ -1,5 +1,4 @@
-//! Topics that are deleted and created again under the same name, under a sink that reads them; and one that cannot be
-//! created yet.
+//! Topics recreated under a sink, and delayed topic creation.
 
 use client::{Client, ClientConfig, NewTopic, Producer, ProducerConfig, ProducerRecord};
 use connect::config::Config;
@@ -47,7 +46,7 @@ async fn until_written(platform: &Platform, values: &[&[String]]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_sink_that_ends_after_its_topic_misses_nothing_of_the_next_one() {
+async fn sink_stopped_after_topic_deletion_misses_nothing_of_recreated_topic() {
     let mut platform = Platform::without_worker().await;
     platform.flush_interval_ms = NEVER_MS;
     platform.start_worker().await;
@@ -102,7 +101,7 @@ async fn a_source_waits_for_brokers_to_create_its_topic() {
     let config = Config::from([("topic.creation.default.partitions".to_owned(), "3".to_owned())]);
     let creation = TopicCreation::new(&client, true, &source_def().parse(&config).0, &config);
     let creating = tokio::spawn(async move { creation.ensure("t").await });
-    // Everything else gives up meanwhile.
+    // All other requests time out meanwhile.
     for _ in 0..2 {
         assert!(client.admin().describe_cluster().await.is_err());
     }

@@ -7,7 +7,7 @@ use serde_json::json;
 use crate::support::Platform;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_sink_is_through_when_only_a_marker_is_left() {
+async fn sink_is_idle_when_only_a_marker_remains() {
     let mut platform = Platform::start().await;
     let transaction = TransactionConfig::new("writer");
     let producer =

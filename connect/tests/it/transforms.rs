@@ -1,11 +1,11 @@
-//! Transformations in sources and sinks, and the offsets of what they drop, rename or cannot handle.
+//! Transformations, and the offsets of dropped, rerouted and failed records.
 
 use serde_json::{Value, json};
 
 use crate::support::{Platform, append};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_example_of_the_docs_commits_the_offsets_of_the_topic_that_it_read() {
+async fn documented_example_commits_original_topic_offsets() {
     let mut platform = Platform::start().await;
     let values = [
         Some(r#"{"id":"1","card":"4111"}"#),

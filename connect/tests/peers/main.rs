@@ -1,4 +1,4 @@
-//! A standalone worker and Kafka's `FileOffsetBackingStore` continue each other's file of offsets.
+//! Offset file compatibility with Kafka's `FileOffsetBackingStore`.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -28,11 +28,11 @@ fn kafka(file: &Path, arguments: &[&str]) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn each_continues_where_the_other_has_stopped() {
+async fn offset_file_interoperates_with_kafka() {
     let dir = tempfile::tempdir().unwrap();
     let offsets = dir.path().join("connect.offsets");
     std::fs::write(dir.path().join("in.txt"), "old\nnew\n").unwrap();
-    // More entries than a HashMap has buckets at first.
+    // More entries than a HashMap's initial bucket count.
     let others: Vec<String> = (0..40).map(|number| format!("{number}.txt={number}")).collect();
     let mut arguments = vec!["in.txt=4", "removed.txt=1", "removed.txt="];
     arguments.extend(others.iter().map(String::as_str));

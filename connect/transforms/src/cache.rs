@@ -1,4 +1,4 @@
-//! What is worked out once for each schema or topic.
+//! A cache of per-schema or per-topic results.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 /// A task sees few schemas and topics at a time, and records of the same one in a row.
 const MAX_ENTRIES: usize = 64;
 
-/// The entries that were used last, the latest first.
+/// An LRU cache, most recent entry first.
 #[derive(Debug)]
 pub(crate) struct Cache<K, V>(Mutex<Vec<(K, Arc<V>)>>);
 
@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_in_use_stays_and_the_rest_goes() {
+    fn evicts_least_recently_used() {
         let cache = Cache::<usize, &str>::default();
         for key in 0..3 * MAX_ENTRIES {
             cache.get(&key, || Ok("first")).unwrap();

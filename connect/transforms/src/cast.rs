@@ -1,4 +1,4 @@
-//! `Cast`: gives fields, or a whole key or value, another type.
+//! `Cast`: converts fields, or a whole key or value, to another type.
 
 mod convert;
 
@@ -28,7 +28,7 @@ enum Spec {
     Fields(Vec<(String, Type)>),
 }
 
-/// The schema afterwards, and the type that each field is cast to.
+/// The output schema and each field's target type.
 #[derive(Debug)]
 struct Plan {
     schema: Schema,

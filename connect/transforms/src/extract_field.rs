@@ -1,4 +1,4 @@
-//! `ExtractField`: one field takes the place of the whole key or value.
+//! `ExtractField`: replaces the key or value with one of its fields.
 
 use connect_api::config::{ConfigDef, Parsed, Validator};
 use connect_api::{DataError, Schema, SchemaAndValue, Value};
@@ -59,7 +59,7 @@ impl Change for ExtractField {
             if value.is_null() {
                 break;
             }
-            // As in Kafka, a struct on the way is always read as its default.
+            // As in Kafka, a null intermediate struct is always replaced by its default.
             let nulls = if step + 1 == route.len() { self.nulls } else { Nulls::Replace };
             let field = structs::require(value)?.into_values().into_iter().nth(*index);
             value = nulls.read(field.unwrap_or_default(), schema);

@@ -1,4 +1,5 @@
-//! `Flatten`: the fields of nested structs or maps become fields of the outermost, with joined names.
+//! `Flatten`: the fields of nested structs or maps become fields of the outermost, with joined
+//! names.
 
 use connect_api::config::{ConfigDef, Parsed};
 use connect_api::{DataError, Field, Schema, SchemaAndValue, Type, Value};
@@ -12,7 +13,7 @@ use crate::structs::{self, Nulls};
 
 const DELIMITER: &str = "delimiter";
 
-/// Most levels of nesting: each takes a frame of the stack.
+/// Maximum nesting depth, which bounds recursion.
 const MAX_DEPTH: usize = 128;
 
 #[derive(Debug)]
@@ -21,7 +22,7 @@ pub(crate) struct Flatten {
     schemas: Cache<Schema, Schema>,
 }
 
-/// Where a struct is, and what it passes on to its fields.
+/// A struct's path and the properties that its fields inherit.
 struct Parent<'a> {
     name: &'a str,
     depth: usize,
@@ -120,7 +121,7 @@ impl Flatten {
     }
 }
 
-/// Appends the values in a struct; in one that is null all are null.
+/// Appends a struct's values, or nulls if the struct is null.
 fn values(schema: &Schema, of: Value, flat: &mut Vec<Value>) {
     let mut own = match of {
         Value::Struct(inner) => Nulls::Replace.values(inner).into_iter(),

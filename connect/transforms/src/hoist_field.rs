@@ -1,4 +1,4 @@
-//! `HoistField`: the whole key or value becomes the one field of a struct or map.
+//! `HoistField`: wraps the key or value in a single-field struct or map.
 
 use connect_api::config::{ConfigDef, Parsed};
 use connect_api::{DataError, Schema, SchemaAndValue, SchemaBuilder, Value};

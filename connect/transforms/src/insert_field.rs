@@ -1,4 +1,5 @@
-//! `InsertField`: adds fields with a record's topic, partition, offset or timestamp, or with a fixed text.
+//! `InsertField`: adds fields with a record's topic, partition, offset or timestamp, or with a
+//! fixed text.
 
 use connect_api::config::{ConfigDef, Parsed};
 use connect_api::logical::TIMESTAMP;

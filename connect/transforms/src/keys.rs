@@ -1,11 +1,11 @@
-//! The kinds of configuration keys that several transformations have.
+//! Configuration key helpers shared by transformations.
 
 use connect_api::DataError;
 use connect_api::config::{ConfigKey, ConfigType, Importance, Parsed, Validator};
 
 use crate::java::{DateFormat, Regex};
 
-/// A text that must be given.
+/// Defines a required string.
 pub(crate) fn text(name: &str, doc: &str) -> ConfigKey {
     ConfigKey::required(name, ConfigType::String).doc(Importance::High, doc)
 }
@@ -18,7 +18,7 @@ pub(crate) fn text_or(name: &str, default: &str, doc: &str) -> ConfigKey {
     ConfigKey::with_default(name, ConfigType::String, default).doc(Importance::Medium, doc)
 }
 
-/// A list of at least one name.
+/// Defines a non-empty list of names.
 pub(crate) fn names(name: &str, doc: &str) -> ConfigKey {
     let check = |text: &str| match text.split(',').any(|name| name.trim().is_empty()) {
         true => Err("expected names that are separated by commas, and none that is empty".into()),

@@ -1,17 +1,17 @@
 //! The transformations and predicates of Kafka Connect 4.3, under Kafka's class names.
 //!
-//! It knows `connect-api` alone. It must not know the worker, converters or Kafka's protocol.
+//! This crate depends only on `connect-api`, not on the worker, converters or the Kafka protocol.
 //!
 //! * One module for each transformation, and `predicates`.
-//! * `plugin`, `keys`: how they are configured and offered; `side`: `$Key` and `$Value`.
+//! * `plugin`, `keys`: registration and configuration. `side`: `$Key` and `$Value`.
 //! * `structs`, `maps`, `path`: fields with and without a schema.
-//! * `cache`: what is worked out once for each schema or topic.
+//! * `cache`: per-schema and per-topic caching.
 //! * [`java`]: regular expressions, date formats and numbers, as Java reads them.
 //!
 //! Invariants:
 //!
-//! * What a configuration asks for and is not built is refused when the transformation is made.
-//! * No error quotes a key, a value or a header of a record: they may be what is to be masked.
+//! * Unsupported settings are rejected when the transformation is created.
+//! * Errors never quote record keys, values or headers, which may hold data to be masked.
 
 mod cache;
 mod cast;

@@ -6,11 +6,11 @@ use connect_api::{DataError, SchemaAndValue, Value};
 
 use crate::structs::kind;
 
-/// Fields in the order in which they came.
+/// Fields in insertion order.
 #[derive(Debug, Default)]
 pub(crate) struct Map(pub Vec<(Value, Value)>);
 
-/// The name of a field, if its key is one.
+/// Returns the key as a field name, if it is a string.
 pub(crate) fn name(key: &Value) -> Option<&str> {
     match key {
         Value::String(name) => Some(name),
@@ -43,7 +43,7 @@ impl Map {
         self.0.iter().position(|(key, _)| name(key) == Some(field))
     }
 
-    /// The value of a field; one that is missing is added as null.
+    /// Returns a field's value, inserting null if it is missing.
     pub(crate) fn entry(&mut self, field: &str) -> &mut Value {
         let index = self.position(field).unwrap_or_else(|| {
             self.0.push((Value::string(field), Value::Null));
@@ -52,12 +52,12 @@ impl Map {
         &mut self.0[index].1
     }
 
-    /// The value of a field, or null; the field is gone afterwards.
+    /// Removes a field and returns its value, or null.
     pub(crate) fn remove(&mut self, field: &str) -> Value {
         self.position(field).map_or(Value::Null, |index| self.0.remove(index).1)
     }
 
-    /// Of fields with the same name, the last value takes the place of the first.
+    /// Deduplicates fields, keeping each name's first position and last value.
     pub(crate) fn without_repeats(self) -> Map {
         let mut places = HashMap::with_capacity(self.0.len());
         let mut pairs: Vec<(Value, Value)> = Vec::with_capacity(self.0.len());

@@ -20,8 +20,8 @@ pub(crate) fn steps(path: &str) -> Result<Vec<String>, OpenBacktick> {
     Ok(steps)
 }
 
-/// A name up to the backtick that a dot follows or that ends the path, and what comes after that dot. A backslash before such a
-/// backtick makes it a part of the name.
+/// Parses a quoted name and the remaining path. The name ends at an unescaped backtick followed by
+/// a dot or the end of the path.
 fn unquote(mut text: &str) -> Result<(String, Option<&str>), OpenBacktick> {
     let mut name = String::new();
     while let Some((part, after)) = text.split_once("`.") {

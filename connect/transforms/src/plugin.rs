@@ -11,11 +11,11 @@ use connect_api::{
 use crate::predicates::{HasHeaderKey, RecordIsTombstone, TopicNameMatches};
 use crate::side::{Change, OnSide, Side};
 
-/// Something that is made of a configuration.
+/// A type constructed from a configuration.
 pub(crate) trait Configured: Sized + Send + Sync + 'static {
     fn def() -> ConfigDef;
 
-    /// Each key of `config` is right by itself.
+    /// Each key of `config` has already been validated individually.
     fn new(config: &Parsed) -> Result<Self, DataError>;
 }
 
@@ -27,7 +27,7 @@ fn configure<T: Configured>(config: &Config) -> Result<T, DataError> {
     }
 }
 
-/// The plugin of what looks at whole records.
+/// A plugin that operates on whole records.
 struct Whole<T>(PhantomData<T>);
 
 impl<T: Configured + Transformation> TransformationPlugin for Whole<T> {
@@ -50,7 +50,7 @@ impl<T: Configured + Predicate> PredicatePlugin for Whole<T> {
     }
 }
 
-/// The plugin of what changes keys, or values.
+/// A plugin that operates on keys or values.
 struct Sided<T>(Side, PhantomData<T>);
 
 impl<T: Configured + Change> TransformationPlugin for Sided<T> {
@@ -98,7 +98,7 @@ macro_rules! predicates {
     )+]};
 }
 
-/// All transformations and predicates.
+/// Returns all transformations and predicates.
 pub fn plugins() -> Vec<Plugin> {
     let sided = sided![
         cast::Cast,

@@ -40,7 +40,7 @@ impl Configured for RegexRouter {
 impl RegexRouter {
     fn renamed(&self, topic: &str) -> Result<Arc<String>, DataError> {
         self.routes.get(topic, || match self.regex.matches(topic)? {
-            // As in Kafka, what is replaced is the first match, which may be shorter than the name.
+            // As in Kafka, replace the first match, which may be shorter than the name.
             true => Ok(self.regex.replace_first(topic, &self.replacement)?),
             false => Ok(topic.to_owned()),
         })

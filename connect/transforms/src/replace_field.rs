@@ -1,4 +1,4 @@
-//! `ReplaceField`: leaves fields out, and renames others.
+//! `ReplaceField`: filters and renames fields.
 
 use std::collections::{HashMap, HashSet};
 

@@ -1,4 +1,4 @@
-//! Transformations that come twice: `$Key` changes the keys of records, `$Value` their values.
+//! Transformations with `$Key` and `$Value` variants.
 
 use connect_api::{ConnectRecord, DataError, SchemaAndValue, Transformation};
 
@@ -20,7 +20,7 @@ impl Side {
 /// The record that a key or value was taken out of.
 pub(crate) struct Rest {
     pub record: ConnectRecord,
-    /// Where the record of a sink is in Kafka.
+    /// The Kafka offset of a sink record.
     pub offset: Option<i64>,
 }
 

@@ -52,7 +52,7 @@ impl Nulls {
 /// The default value of a schema, or null.
 pub(crate) fn default_of(schema: &Schema) -> Value {
     match schema.default_value() {
-        // No schema holds itself, so this struct is of a schema without the default.
+        // A schema cannot contain itself, so the default struct's schema lacks the default.
         Some(Value::Struct(inner)) => {
             Struct::new(schema.clone(), inner.values().to_vec()).map_or(Value::Null, Value::Struct)
         }
@@ -60,7 +60,7 @@ pub(crate) fn default_of(schema: &Schema) -> Value {
     }
 }
 
-/// What a value is, for messages.
+/// Returns a value's type name for error messages.
 pub(crate) fn kind(value: &Value) -> &'static str {
     value.type_().map_or("null", Type::name)
 }
@@ -100,7 +100,7 @@ pub(crate) fn described_as(source: &Schema, mut builder: SchemaBuilder) -> Schem
     source.parameters().iter().fold(builder, |builder, (key, value)| builder.parameter(key, value))
 }
 
-/// A required schema without a default that is otherwise as `source`.
+/// Copies `source` as a required schema without a default.
 pub(crate) fn copy(source: &Schema) -> SchemaBuilder {
     let builder = match (source.key_schema(), source.value_schema()) {
         (Some(keys), Some(values)) => SchemaBuilder::map(keys.clone(), values.clone()),
@@ -112,7 +112,7 @@ pub(crate) fn copy(source: &Schema) -> SchemaBuilder {
     described_as(source, builder)
 }
 
-/// Builds a schema; a `default` that is null is none.
+/// Builds a schema. A null `default` means no default.
 pub(crate) fn finish(builder: SchemaBuilder, optional: bool, default: Value) -> Schema {
     let builder = if optional { builder.optional() } else { builder };
     if default.is_null() { builder.build() } else { builder.default_value(default).build() }
@@ -131,7 +131,7 @@ pub(crate) fn of_fields(
     })
 }
 
-/// A required struct that is described as `source` and has other fields.
+/// Builds a required struct with the metadata of `source` and new fields.
 pub(crate) fn with_fields(
     source: &Schema,
     fields: impl IntoIterator<Item = Field>,
@@ -139,7 +139,7 @@ pub(crate) fn with_fields(
     Ok(described_as(source, of_fields(fields)?).build())
 }
 
-/// A struct as `source` whose fields have other types; `convert` gives the values for the default, if there is one.
+/// Copies `source` with new field types. `convert` converts any default value.
 pub(crate) fn retyped(
     source: &Schema,
     fields: Vec<Field>,
@@ -161,7 +161,7 @@ pub(crate) struct Selection {
 }
 
 impl Selection {
-    /// `name` gives the name that a field has afterwards, or none for a field that is left out.
+    /// `name` returns a field's new name, or `None` to drop it.
     pub(crate) fn new(
         source: &Schema,
         name: impl Fn(&str) -> Option<String>,
@@ -178,7 +178,7 @@ impl Selection {
     }
 }
 
-/// Says which field an error is about.
+/// Adds the field name to an error.
 pub(crate) fn in_field(name: &str) -> impl FnOnce(DataError) -> DataError {
     move |error| DataError::new(format!("field {name:?}: {error}"))
 }

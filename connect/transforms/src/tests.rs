@@ -1,4 +1,4 @@
-//! What differs from Kafka on purpose. All else is compared with Kafka's own classes in `tests/peers`.
+//! Intentional differences from Kafka. `tests/peers` compares everything else with Kafka's classes.
 
 use connect_api::config::Config;
 use connect_api::logical::{DATE, decimal};
@@ -60,13 +60,13 @@ fn a_schema_of_any_type_can_be_named() {
 }
 
 #[test]
-fn spaces_in_renames_do_not_count() {
+fn ignores_whitespace_in_renames() {
     let renamed = apply("ReplaceField$Value", &[("renames", "a : b")], map("a", Value::Int8(1)));
     assert_eq!(renamed, Ok(map("b", Value::Int8(1)).value));
 }
 
 #[test]
-fn wrong_patterns_are_refused_before_the_first_record() {
+fn rejects_invalid_patterns_at_configuration() {
     assert!(make("RegexRouter", &[("regex", "(a)"), ("replacement", "$2")]).is_err());
     assert!(make("TimestampRouter", &[("timestamp.format", "yyyy-qq")]).is_err());
     let by_week = |target| [("target.type", target), ("format", "YYYY-ww")];

@@ -11,7 +11,7 @@ pub(crate) fn schema(name: &str) -> SchemaBuilder {
     SchemaBuilder::new(type_).name(name).version(1)
 }
 
-/// The milliseconds of a value whose schema says that it is a date, a time or a timestamp.
+/// Converts a date, time or timestamp value to milliseconds.
 pub(crate) fn to_ms(schema: Option<&Schema>, value: &Value) -> Option<i64> {
     match (schema?.name()?, value) {
         (DATE, Value::Int32(days)) => Some(i64::from(*days) * MS_PER_DAY),

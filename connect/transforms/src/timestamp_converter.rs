@@ -1,4 +1,5 @@
-//! `TimestampConverter`: converts a point in time between text, a number, and Connect's date, time and timestamp.
+//! `TimestampConverter`: converts a point in time between text, a number, and Connect's date, time
+//! and timestamp.
 
 mod conversion;
 
@@ -21,7 +22,7 @@ pub(crate) struct TimestampConverter {
     field: String,
     conversion: Conversion,
     nulls: Nulls,
-    /// The schema afterwards, and the index of the field if the struct has it.
+    /// The output schema and the field's index, if present.
     plans: Cache<Schema, (Schema, Option<usize>)>,
 }
 

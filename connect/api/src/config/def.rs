@@ -18,7 +18,7 @@ pub enum ConfigType {
 }
 
 impl ConfigType {
-    /// Kafka's name of the type, in capitals.
+    /// Returns Kafka's upper-case name for the type.
     pub fn name(self) -> &'static str {
         match self {
             ConfigType::Boolean => "BOOLEAN",
@@ -72,16 +72,16 @@ impl Width {
     }
 }
 
-/// What a value must be beside being of its type.
+/// A constraint on a value in addition to its type.
 #[derive(Clone, Debug)]
 pub enum Validator {
-    /// A number within these bounds, both included.
+    /// A number within these inclusive bounds.
     Range { min: Option<i64>, max: Option<i64> },
     /// One of these words.
     OneOf(&'static [&'static str]),
     /// At least one character.
     NonEmpty,
-    /// Anything that this function accepts; its error is the rest of the sentence.
+    /// A custom check. Its error completes the "Invalid value" message.
     Custom(fn(&str) -> Result<(), String>),
 }
 
@@ -110,7 +110,7 @@ impl Validator {
     }
 }
 
-/// One key. Its place in [`ConfigDef::keys`] is the order in which it is shown.
+/// Definition of one key. Keys are displayed in the order of [`ConfigDef::keys`].
 #[derive(Clone, Debug)]
 pub struct ConfigKey {
     pub name: String,
@@ -145,12 +145,12 @@ impl ConfigKey {
         }
     }
 
-    /// A key that must be given.
+    /// Defines a required key.
     pub fn required(name: impl Into<String>, type_: ConfigType) -> ConfigKey {
         ConfigKey::new(name, type_)
     }
 
-    /// A key with a default value.
+    /// Defines a key with a default value.
     pub fn with_default(
         name: impl Into<String>,
         type_: ConfigType,
@@ -159,7 +159,7 @@ impl ConfigKey {
         ConfigKey { default: Some(Some(default.into())), ..ConfigKey::new(name, type_) }
     }
 
-    /// A key that may be absent.
+    /// Defines an optional key.
     pub fn optional(name: impl Into<String>, type_: ConfigType) -> ConfigKey {
         ConfigKey { default: Some(None), ..ConfigKey::new(name, type_) }
     }
@@ -183,10 +183,10 @@ impl ConfigKey {
         self
     }
 
-    /// Reads one value, with the default where there is none.
+    /// Parses a value, falling back to the default.
     ///
     /// # Errors
-    /// Kafka's sentence about the missing or wrong value.
+    /// Returns Kafka's message for a missing or invalid value.
     pub fn read(&self, text: Option<&str>) -> Result<ConfigValue, String> {
         let text = match (text, &self.default) {
             (Some(text), _) => text.trim(),
@@ -222,7 +222,7 @@ impl ConfigDef {
         ConfigDef::default()
     }
 
-    /// Adds a key; a key of the same name that was there is replaced.
+    /// Adds a key, replacing any with the same name.
     pub fn define(mut self, key: ConfigKey) -> ConfigDef {
         self.keys.retain(|known| known.name != key.name);
         self.keys.push(key);
@@ -241,7 +241,7 @@ impl ConfigDef {
         self.keys.iter().find(|key| key.name == name)
     }
 
-    /// The groups in the order in which they first occur.
+    /// Returns the groups in order of first occurrence.
     pub fn groups(&self) -> Vec<&'static str> {
         let mut groups = Vec::new();
         for group in self.keys.iter().filter_map(|key| key.group) {
@@ -252,7 +252,7 @@ impl ConfigDef {
         groups
     }
 
-    /// Reads every key. The values of keys with a problem are null.
+    /// Parses every key. Invalid values become null.
     pub fn parse(&self, config: &Config) -> (Parsed, Vec<ConfigProblem>) {
         let mut parsed = Parsed::default();
         let mut problems = Vec::new();
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn defaults_fill_what_is_not_given() {
+    fn applies_defaults() {
         let (parsed, problems) = def().parse(&config(&[("topic", " a "), ("other", "x")]));
         assert!(problems.is_empty());
         assert_eq!(parsed.text("topic"), Some("a"));
@@ -305,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn problems_are_told_in_kafkas_words() {
+    fn error_messages_match_kafka() {
         let wrong =
             config(&[("tasks.max", "0"), ("mode", "some"), ("on", "yes"), ("password", "p")]);
         let (_, problems) = def().parse(&wrong);
@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn a_redefined_key_takes_the_place_of_the_first() {
+    fn redefinition_replaces_key() {
         let def = def().define(ConfigKey::with_default("topic", ConfigType::String, "x"));
         assert_eq!(def.keys().iter().filter(|key| key.name == "topic").count(), 1);
         assert!(def.parse(&Config::new()).1.is_empty());

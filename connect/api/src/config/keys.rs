@@ -1,8 +1,8 @@
-//! Short forms for the kinds of keys that most connectors have.
+//! Helpers that define common kinds of keys.
 
 use super::{ConfigKey, ConfigType, Importance, Validator};
 
-/// A key without a default.
+/// Defines an optional key without a default.
 pub fn optional(name: &str, type_: ConfigType, doc: &str) -> ConfigKey {
     ConfigKey::optional(name, type_).doc(Importance::Medium, doc)
 }
@@ -16,7 +16,7 @@ pub fn flag(name: &str, default: bool, doc: &str) -> ConfigKey {
         .doc(Importance::Medium, doc)
 }
 
-/// A whole number from `min` to `max`, both included.
+/// Defines an integer key in the range `min..=max`.
 pub fn number(name: &str, default: i64, (min, max): (i64, i64), doc: &str) -> ConfigKey {
     ConfigKey::with_default(name, ConfigType::Long, default.to_string())
         .doc(Importance::Low, doc)

@@ -1,4 +1,4 @@
-//! Configurations: what keys there are, and how their values are read and checked.
+//! Definition, parsing and validation of configurations.
 
 pub mod def;
 pub mod keys;
@@ -13,10 +13,10 @@ pub use problem::ConfigProblem;
 pub use value::{ConfigValue, Parsed};
 pub use values::{Values, choose};
 
-/// A configuration as it is stored: text by key, in the order of the keys.
+/// A raw configuration, sorted by key.
 pub type Config = BTreeMap<String, String>;
 
-/// The keys of `config` that begin with `prefix`, with the prefix taken off.
+/// Returns the entries of `config` that start with `prefix`, with the prefix stripped.
 pub fn with_prefix(config: &Config, prefix: &str) -> Config {
     config
         .iter()

@@ -12,7 +12,7 @@ pub struct ConfigProblem {
 }
 
 impl ConfigProblem {
-    /// A problem with the value of a key, in a sentence that names the key.
+    /// Creates a problem for an invalid value. The message names the key.
     pub fn invalid(key: &str, why: impl std::fmt::Display) -> ConfigProblem {
         let message = format!("Invalid value for configuration {key}: {why}");
         ConfigProblem { key: key.to_owned(), message }
@@ -23,7 +23,7 @@ impl ConfigProblem {
         checked.err().map(|problem| (problem.key, problem.message)).into_iter().collect()
     }
 
-    /// The first problem as the reason why a connector or task cannot start.
+    /// Converts the first problem to a startup error.
     pub fn first(problems: Vec<ConfigProblem>) -> ConnectError {
         let problem = problems.into_iter().next();
         ConnectError::fatal(problem.map(|problem| problem.message).unwrap_or_default())

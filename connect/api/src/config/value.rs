@@ -32,7 +32,7 @@ impl std::fmt::Debug for ConfigValue {
     }
 }
 
-/// Reads a value of a type. Errors are the end of Kafka's sentence `Invalid value x for configuration y: …`.
+/// Parses a value. Errors complete Kafka's message `Invalid value x for configuration y: …`.
 pub(super) fn parse(type_: ConfigType, text: &str) -> Result<ConfigValue, String> {
     let integer = |min: i64, max: i64| match text.parse::<i64>() {
         Ok(value) if (min..=max).contains(&value) => Ok(ConfigValue::Int(value)),
@@ -75,7 +75,7 @@ impl Parsed {
         self.values.get(key)
     }
 
-    /// The text of a string, class or password.
+    /// Returns the value of a string, class or password key.
     pub fn text(&self, key: &str) -> Option<&str> {
         match self.values.get(key)? {
             ConfigValue::String(text) | ConfigValue::Password(text) => Some(text),
@@ -94,7 +94,7 @@ impl Parsed {
         matches!(self.values.get(key), Some(ConfigValue::Boolean(true)))
     }
 
-    /// The items of a list; empty when the key is null or no list.
+    /// Returns a list's items. Empty if the value is null or not a list.
     pub fn list(&self, key: &str) -> &[String] {
         match self.values.get(key) {
             Some(ConfigValue::List(items)) => items,
@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lists_are_cut_at_commas() {
+    fn splits_lists_at_commas() {
         assert_eq!(
             parse(ConfigType::List, "a, b,c"),
             Ok(ConfigValue::List(vec!["a".into(), "b".into(), "c".into()]))
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_keep_to_their_width() {
+    fn rejects_numbers_out_of_range() {
         assert!(parse(ConfigType::Short, "32768").is_err());
         assert!(parse(ConfigType::Int, "2147483648").is_err());
         assert_eq!(parse(ConfigType::Long, "2147483648"), Ok(ConfigValue::Int(2_147_483_648)));

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::{Config, ConfigDef, ConfigProblem, Parsed};
 
-/// The values of a configuration that has no problem. `Debug` shows none, because a URL may have a password in it.
+/// Values of a valid configuration. `Debug` hides them because a URL may contain a password.
 pub struct Values(Parsed);
 
 impl fmt::Debug for Values {
@@ -15,13 +15,13 @@ impl fmt::Debug for Values {
 }
 
 impl Values {
-    /// Fails with the first problem.
+    /// Parses `config` and fails on the first problem.
     pub fn read(def: &ConfigDef, config: &Config) -> Result<Values, ConfigProblem> {
         let (parsed, problems) = def.parse(config);
         problems.into_iter().next().map_or(Ok(Values(parsed)), Err)
     }
 
-    /// None also for empty text.
+    /// Returns a string, or `None` if it is unset or empty.
     pub fn text(&self, key: &str) -> Option<&str> {
         self.text_or_empty(key).filter(|text| !text.is_empty())
     }
@@ -30,7 +30,7 @@ impl Values {
         self.0.text(key)
     }
 
-    /// Without empty items.
+    /// Returns the non-empty items of a list.
     pub fn list(&self, key: &str) -> Vec<String> {
         self.0.list(key).iter().filter(|item| !item.is_empty()).cloned().collect()
     }
@@ -43,28 +43,28 @@ impl Values {
         self.0.int(key)
     }
 
-    /// None for a negative number, which stands for no limit.
+    /// Returns a limit, or `None` if it is negative (unlimited).
     pub fn limit(&self, key: &str) -> Option<usize> {
         usize::try_from(self.int(key)?).ok()
     }
 
-    /// 0 for a negative number.
+    /// Returns a count, clamping negative values to 0.
     pub fn count(&self, key: &str) -> usize {
         self.limit(key).unwrap_or_default()
     }
 
-    /// Of a key that counts milliseconds.
+    /// Returns a value in milliseconds as a duration.
     pub fn duration(&self, key: &str) -> Duration {
         Duration::from_millis(self.count(key) as u64)
     }
 
-    /// What the key's word, in any letter case, stands for.
+    /// Looks up the key's value in `words`, ignoring case.
     pub fn choice<T: Copy>(&self, key: &str, words: &[(&str, T)]) -> Result<T, ConfigProblem> {
         choose(key, self.text(key).unwrap_or_default(), words)
     }
 }
 
-/// What the word that is given for a key, in any letter case, stands for.
+/// Looks up `given` in `words`, ignoring case.
 pub fn choose<T: Copy>(key: &str, given: &str, words: &[(&str, T)]) -> Result<T, ConfigProblem> {
     let found = words.iter().find(|(word, _)| word.eq_ignore_ascii_case(given));
     found.map(|(_, meaning)| *meaning).ok_or_else(|| {

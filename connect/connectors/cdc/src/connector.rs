@@ -49,7 +49,7 @@ impl Connector for CaptureConnector {
 }
 
 async fn check_server(settings: &Settings) -> Result<(), Failure> {
-    // Only a task knows the folder that a relative path begins in.
+    // Only a task knows the base directory of relative paths.
     if settings.server.tls.authority.as_ref().is_some_and(|file| file.is_relative()) {
         return Ok(());
     }
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_place_in_the_partition_of_a_table_is_refused() {
+    fn rejects_log_position_in_table_partition() {
         let config = crate::tests::config(
             "topic.prefix=p;database.hostname=db;database.user=u;database.dbname=shop",
         );

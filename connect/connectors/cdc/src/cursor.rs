@@ -1,4 +1,4 @@
-//! Reads the fields of a binary message. Each call gives none where the message is too short.
+//! Reader of binary messages. Methods return `None` if the message is too short.
 
 use bytes::{Buf, Bytes};
 
@@ -22,24 +22,24 @@ impl Cursor {
         self.0.try_get_u8().ok()
     }
 
-    /// An unsigned number of up to eight bytes, the highest first.
+    /// Reads a big-endian unsigned integer of up to eight bytes.
     pub(crate) fn big(&mut self, length: usize) -> Option<u64> {
         (length <= self.0.len().min(8)).then(|| self.0.get_uint(length))
     }
 
-    /// An unsigned number of up to eight bytes, the lowest first.
+    /// Reads a little-endian unsigned integer of up to eight bytes.
     pub(crate) fn little(&mut self, length: usize) -> Option<u64> {
         (length <= self.0.len().min(8)).then(|| self.0.get_uint_le(length))
     }
 
-    /// Text that ends with a zero byte.
+    /// Reads a NUL-terminated string.
     pub(crate) fn terminated(&mut self) -> Option<String> {
         let text = self.take(self.0.iter().position(|byte| *byte == 0)?)?;
         self.skip(1)?;
         Some(String::from_utf8_lossy(&text).into_owned())
     }
 
-    /// MySQL's number of one, three, four or nine bytes.
+    /// Reads a MySQL length-encoded integer.
     pub(crate) fn packed(&mut self) -> Option<usize> {
         let number = match self.byte()? {
             252 => self.little(2)?,
@@ -50,7 +50,7 @@ impl Cursor {
         number.try_into().ok()
     }
 
-    /// Bytes behind their [`Cursor::packed`] length.
+    /// Reads bytes prefixed with a [`Cursor::packed`] length.
     pub(crate) fn counted(&mut self) -> Option<Bytes> {
         let length = self.packed()?;
         self.take(length)

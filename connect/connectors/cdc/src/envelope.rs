@@ -1,4 +1,4 @@
-//! What surrounds a row in a record: `before`, `after`, `source`, `op` and the times.
+//! The change event envelope: `before`, `after`, `source`, `op` and timestamps.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -9,7 +9,7 @@ use crate::selection::TableName;
 use crate::settings::{Database, Product, Settings};
 use crate::{mysql, postgres};
 
-/// The release of Debezium whose records these are.
+/// Debezium release whose record format is implemented.
 const VERSION: &str = "3.6.0.Final";
 
 const SNAPSHOT_MARKS: &str =
@@ -24,7 +24,7 @@ pub(crate) enum Operation {
     Truncate,
 }
 
-/// Where and when a row was read.
+/// Source position and time of a row.
 #[derive(Debug)]
 pub(crate) struct Origin<'a> {
     pub(crate) time_us: i64,
@@ -34,7 +34,6 @@ pub(crate) struct Origin<'a> {
     pub(crate) details: &'a [Value],
 }
 
-/// The envelope of one table.
 #[derive(Debug)]
 pub(crate) struct Envelope {
     schema: Schema,
@@ -42,7 +41,7 @@ pub(crate) struct Envelope {
     connector: &'static str,
     prefix: Value,
     database: Value,
-    /// The schema, where the database has such, and the table.
+    /// The schema name, if the database has schemas, and the table name.
     names: Vec<Value>,
 }
 

@@ -1,16 +1,16 @@
-//! What can go wrong, grouped by what the reader does about it.
+//! Errors, classified by how the reader handles them.
 
 use std::time::Duration;
 
-/// Longest wait for an answer that needs no long work of the server.
+/// Timeout for short server operations.
 pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Longest wait for the next row of a snapshot, a lock, or the transactions that a new slot has to outlast.
+/// Timeout for a snapshot's next row, a lock, or the transactions that block a new slot.
 pub(crate) const WORK_TIMEOUT: Duration = Duration::from_secs(3600);
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Failure {
-    /// Such as a lost connection or a missing privilege. The reader connects again.
+    /// A retriable error, such as a lost connection or missing privilege. The reader reconnects.
     #[error("{0}")]
     Passing(String),
     /// The server no longer has the changes that come next.
@@ -21,7 +21,7 @@ pub(crate) enum Failure {
 }
 
 impl Failure {
-    /// The server has sent something that is not as its protocol says.
+    /// Creates the error for a protocol violation by the server.
     pub(crate) fn malformed(what: &str) -> Failure {
         Failure::Fatal(format!("the server has sent {what} that cannot be read"))
     }

@@ -1,6 +1,6 @@
-//! Any bytes as what a server sends. The fuzz target calls this, and so does a property test.
+//! Parser entry point for the fuzz target and a property test.
 
-/// No parser may panic or hang.
+/// Feeds `bytes` to the parsers, which must not panic or hang.
 pub fn parse(bytes: &[u8]) {
     let bytes = bytes::Bytes::copy_from_slice(bytes);
     crate::postgres::fuzz::parse(&bytes);

@@ -1,6 +1,6 @@
-//! The configuration keys that all databases have.
+//! Configuration keys common to all databases.
 //!
-//! The text of a key says where it departs from Debezium's: after `Differs:`, or beginning with `Missing:`.
+//! A key's description marks deviations from Debezium with `Differs:` or a leading `Missing:`.
 
 use connect_api::config::{ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 use connect_databases::keys::{MAX_NUMBER, flag, number, optional, text};

@@ -1,23 +1,25 @@
-//! Change data capture from PostgreSQL, MySQL and MariaDB, with the class names, keys and records of Debezium.
+//! Change data capture from PostgreSQL, MySQL and MariaDB, with the class names, keys and records
+//! of Debezium.
 //!
 //! ```text
 //! postgres, mysql ──rows──▶ snapshot ─┐
 //!                 ──changes───────────┴▶ output (position, heartbeats) ──batches──▶ task
 //! ```
 //!
-//! * `connector`, `task`, `reader`: the plugin; the reader runs beside the task and connects again after a failure.
+//! * `connector`, `task`, `reader`: the plugin. The reader runs concurrently with the task and
+//!   reconnects after failures.
 //! * `keys`, `settings`, `selection`: the configuration.
 //! * `table`, `envelope`, `mapping`: schemas, which are built once for each table, and values.
-//! * `fuzz`: what the fuzz target calls.
+//! * `fuzz`: the fuzzing entry point.
 //! * `unwrap`: the transformation `ExtractNewRecordState`.
 //!
-//! The crate must not know the worker, REST or Kafka's protocol.
+//! This crate must not depend on the worker, REST or Kafka's protocol.
 //!
 //! Invariants:
-//! * Each record of the log has a position of its own, which does not depend on the configuration.
+//! * Each log record has a unique position that does not depend on the configuration.
 //! * A replication slot is confirmed only up to an offset that the worker has committed.
 //! * The log is read from where the first attempt at a snapshot began.
-//! * What cannot be read fails the task. No error quotes a password or a value of a row.
+//! * Unreadable data fails the task. Errors never include passwords or row values.
 
 mod connector;
 mod cursor;
@@ -48,7 +50,7 @@ use connect_api::Plugin;
 use connector::CaptureConnector;
 use settings::Product;
 
-/// The connectors and the transformation, by their class names.
+/// Returns the connectors and the transformation with their class names.
 pub fn plugins() -> Vec<Plugin> {
     vec![
         Plugin::Source("io.debezium.connector.postgresql.PostgresConnector", || {
@@ -67,7 +69,7 @@ pub fn plugins() -> Vec<Plugin> {
     ]
 }
 
-/// Property tests that are quick, and the same in each run.
+/// Returns a config for fast, deterministic property tests.
 #[cfg(test)]
 fn seeded() -> proptest::test_runner::Config {
     let rng_seed = proptest::test_runner::RngSeed::Fixed(1);

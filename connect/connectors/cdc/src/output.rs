@@ -1,4 +1,5 @@
-//! Turns changes into batches of records with their offsets, and leaves out what was delivered before.
+//! Turns changes into batches of records with their offsets, and leaves out what was delivered
+//! before.
 
 mod changes;
 mod heartbeats;
@@ -33,7 +34,8 @@ pub(crate) struct Output {
     /// The offsets of tables that this task has written, which Kafka may not have yet.
     table_offsets: BTreeMap<TableName, OffsetMap>,
     batch: Vec<SourceRecord>,
-    /// Read since the batch's first record. Values are views into these bytes, and keep what lies beside them in memory.
+    /// Read since the batch's first record. Values are views into these bytes, and keep what lies
+    /// beside them in memory.
     bytes: usize,
     sender: mpsc::Sender<Vec<SourceRecord>>,
 }

@@ -5,7 +5,8 @@ use serde_json::Value as Json;
 
 use crate::settings::Product;
 
-/// The offset of each record names them. One that is forgotten counts as older than the first start.
+/// The offset of each record names them. One that is forgotten counts as older than the first
+/// start.
 const MAX_XA_PREPARED: usize = 1000;
 
 /// The transactions before a place have been delivered.
@@ -13,15 +14,17 @@ const MAX_XA_PREPARED: usize = 1000;
 pub(crate) enum Place {
     /// Transactions are in the order of their commit records.
     Lsn(u64),
-    /// Files and positions differ among the servers of a replica set. Debezium's offsets do not name the `server`, nor the second in which
-    /// the file was `created`. After a reset of the logs, another file has its name.
+    /// Files and positions differ among the servers of a replica set. Debezium's offsets do not
+    /// name the `server`, nor the second in which the file was `created`. After a reset of the
+    /// logs, another file has its name.
     Binlog { server: Option<u64>, file: String, created: Option<u64>, pos: u64 },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Position {
     pub(crate) place: Place,
-    /// How much of the transaction at `place` has been delivered. Each change takes three steps, because it gives up to three records.
+    /// How much of the transaction at `place` has been delivered. Each change takes three steps,
+    /// because it gives up to three records.
     pub(crate) step: u64,
     /// A snapshot is to be completed before the log is read.
     pub(crate) in_snapshot: bool,

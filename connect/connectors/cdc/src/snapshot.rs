@@ -1,4 +1,5 @@
-//! The records of a snapshot. Each row is held back until the next one comes, because the last ones are marked.
+//! The records of a snapshot. Each row is held back until the next one comes, because the last ones
+//! are marked.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! The task. The reader runs beside it, so that a poll may be dropped at any time, and the server gets answers while the task is paused.
+//! The task. The reader runs beside it, so that a poll may be dropped at any time, and the server
+//! gets answers while the task is paused.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

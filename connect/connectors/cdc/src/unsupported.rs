@@ -1,4 +1,5 @@
-//! Keys of Debezium that would change the result and are not built. Those that only tune it are ignored.
+//! Keys of Debezium that would change the result and are not built. Those that only tune it are
+//! ignored.
 
 use connect_api::config::{Config, ConfigKey, ConfigProblem, ConfigType, Importance};
 
@@ -60,7 +61,8 @@ pub(crate) fn keys(product: Product) -> impl Iterator<Item = ConfigKey> {
     })
 }
 
-/// Debezium passes such keys to its JDBC driver. To ignore one would send the password to a server that was not checked.
+/// Debezium passes such keys to its JDBC driver. To ignore one would send the password to a server
+/// that was not checked.
 fn asks_driver_for_tls(product: Product, key: &str, value: &str) -> bool {
     let own = if product == Product::Postgres { "database.sslmode" } else { "database.ssl.mode" };
     let is_one_of =

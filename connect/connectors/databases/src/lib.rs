@@ -1,7 +1,8 @@
 //! What the connectors for databases share. It must not know any of them.
 //!
 //! * [`keys`]: defining and reading configuration keys.
-//! * [`tls`]: which certificates of a server are accepted; [`mysql`]: a connection to MySQL or MariaDB.
+//! * [`tls`]: which certificates of a server are accepted; [`mysql`]: a connection to MySQL or
+//!   MariaDB.
 //! * [`time`]: dates and times as microseconds.
 
 pub mod keys;

@@ -34,14 +34,15 @@ impl Connection {
 }
 
 impl Drop for Connection {
-    /// Left to itself, the driver reads the rest of a result in the background, which may be a whole table. A disconnect that is begun
-    /// and not awaited closes the socket at once.
+    /// Left to itself, the driver reads the rest of a result in the background, which may be a
+    /// whole table. A disconnect that is begun and not awaited closes the socket at once.
     fn drop(&mut self) {
         drop(self.0.take().map(|conn| conn.disconnect().now_or_never()));
     }
 }
 
-/// Whenever the driver checks a certificate, it checks the host's name too: its switch against that has no effect.
+/// Whenever the driver checks a certificate, it checks the host's name too: its switch against that
+/// has no effect.
 fn ssl_options(tls: &Tls) -> Option<SslOpts> {
     (tls.mode != TlsMode::Disable).then(|| {
         SslOpts::default()

@@ -109,7 +109,8 @@ impl<'a> Action<'a> {
             body.extend_from_slice(self.id);
         }
         if let Some(version) = self.version {
-            // The same offset is the same record, which after a reset of the offsets may be transformed in another way.
+            // The same offset is the same record, which after a reset of the offsets may be
+            // transformed in another way.
             body.extend_from_slice(match self.settings.writing.version {
                 Version::Offset => br#","version_type":"external_gte","version":"#,
                 _ => br#","version_type":"external","version":"#,

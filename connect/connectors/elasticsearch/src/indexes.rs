@@ -1,4 +1,5 @@
-//! The index or data stream of each topic. Before its first document it is created, and given a mapping if it has none.
+//! The index or data stream of each topic. Before its first document it is created, and given a
+//! mapping if it has none.
 
 use std::collections::HashMap;
 
@@ -67,7 +68,8 @@ impl Indexes {
                 .iter()
                 .map(|record| &record.record)
                 .filter(|record| !record.value.value.is_null());
-            // A deletion needs no index, but would make the server create one that a person is to create.
+            // A deletion needs no index, but would make the server create one that a person is to
+            // create.
             let is_listed = matches!(settings.naming, Naming::Listed { .. });
             if !is_listed && documents.clone().next().is_none() {
                 continue;

@@ -1,6 +1,7 @@
 //! The sink connector for Elasticsearch and OpenSearch.
 //!
-//! It takes the class names and keys of Confluent's and Aiven's connectors. The crate must not know the worker, REST or Kafka's protocol.
+//! It takes the class names and keys of Confluent's and Aiven's connectors. The crate must not know
+//! the worker, REST or Kafka's protocol.
 //!
 //! ```text
 //! task, running: record ▶ indexes (its name; created, with a mapping) ▶ action, identity, document (two lines of JSON) ▶ bulk (lanes, requests, answers) ▶ http
@@ -9,8 +10,10 @@
 //!
 //! Invariants:
 //! * The writes of one document share a lane, and a lane has one request in flight.
-//! * An offset is committed only when each record before it is written, is replaced by a later one, or has gone through `reporter`.
-//! * Requests begin only within `put` and `pre_commit`, before which the worker checks that it still owns the task.
+//! * An offset is committed only when each record before it is written, is replaced by a later one,
+//!   or has gone through `reporter`.
+//! * Requests begin only within `put` and `pre_commit`, before which the worker checks that it
+//!   still owns the task.
 //! * No error or log line has a password or an API key.
 
 mod action;

@@ -1,5 +1,6 @@
-//! Ids of the form `topic+partition+offset` come again when a topic is created anew. Before the first records of a partition without a
-//! committed offset, the task looks whether their ids belong to other documents.
+//! Ids of the form `topic+partition+offset` come again when a topic is created anew. Before the
+//! first records of a partition without a committed offset, the task looks whether their ids belong
+//! to other documents.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -22,8 +23,8 @@ const REQUEST_RECORDS: usize = 100;
 #[derive(Debug, Default)]
 pub(crate) struct NewPartitions {
     unchecked: BTreeSet<TopicPartition>,
-    /// One was checked since the last flush. Until it has a committed offset, the next task would compare its records with their own
-    /// documents, which an ingest pipeline may have changed.
+    /// One was checked since the last flush. Until it has a committed offset, the next task would
+    /// compare its records with their own documents, which an ingest pipeline may have changed.
     pub(crate) wants_commit: bool,
 }
 
@@ -88,7 +89,8 @@ fn react(settings: &Settings, index: &str, id: &str) -> Result<(), ConnectError>
     Ok(())
 }
 
-/// A closed index takes the writes once it is opened. But behind an alias, an old index may stay closed for ever.
+/// A closed index takes the writes once it is opened. But behind an alias, an old index may stay
+/// closed for ever.
 pub(crate) fn must_ask_again(answer: &Answer, index: &str) -> bool {
     match answer.status {
         400 | 403 => answer.cause().is_some_and(|cause| {

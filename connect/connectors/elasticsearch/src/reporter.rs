@@ -28,7 +28,8 @@ impl Reporter {
         Reporter { reactions, connector, errant, conflicts: 0, warnings: (Instant::now(), 0) }
     }
 
-    /// Empties the list, unless it fails or is dropped: then the records go on holding their offsets back.
+    /// Empties the list, unless it fails or is dropped: then the records go on holding their
+    /// offsets back.
     pub(crate) async fn report_all(
         &mut self,
         rejected: &mut Vec<Rejected>,

@@ -1,4 +1,5 @@
-//! A task that runs: it takes records while it has room, and lets offsets be committed up to the first record that is not written.
+//! A task that runs: it takes records while it has room, and lets offsets be committed up to the
+//! first record that is not written.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -16,8 +17,8 @@ use crate::rejected::{Kind, Origin, Reaction};
 use crate::reporter::Reporter;
 use crate::settings::Settings;
 
-/// Longest wait for room within one `put`: between two of them the worker can stop the task, and attends to its group. Failures
-/// that last this long show in the task's status.
+/// Longest wait for room within one `put`: between two of them the worker can stop the task, and
+/// attends to its group. Failures that last this long show in the task's status.
 const MAX_WAIT: Duration = Duration::from_secs(3);
 
 pub(crate) struct Running {

@@ -27,7 +27,8 @@ const WRITABLE: [&str; 10] = [
     "deprecated",
 ];
 
-/// Creates the template, or adds the stream to one that the connector has created. A person's template stays as it is.
+/// Creates the template, or adds the stream to one that the connector has created. A person's
+/// template stays as it is.
 ///
 /// Of two tasks that do this at once, one may fail to create its stream, and tries again.
 pub(crate) async fn prepare(

@@ -8,7 +8,8 @@ pub(crate) enum Failure {
     /// The same call may work later.
     #[error("{0}")]
     Passing(String),
-    /// What the task holds is of no use. It has to start again, and read from Kafka what is not in committed files.
+    /// What the task holds is of no use. It has to start again, and read from Kafka what is not in
+    /// committed files.
     #[error("{0}; the task restarts after the committed files")]
     Restart(String),
     /// A person has to act.

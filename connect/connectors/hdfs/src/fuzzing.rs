@@ -3,7 +3,8 @@
 use crate::address::Address;
 use crate::protocol::{Answer, Folders, Steps as _, Takeover};
 
-/// Reads `bytes` as a URL, a token, a log of Confluent's connector, an answer of the metastore, and two lines with types or Avro schemas.
+/// Reads `bytes` as a URL, a token, a log of Confluent's connector, an answer of the metastore, and
+/// two lines with types or Avro schemas.
 pub fn parse_any(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes).into_owned();
     Address::parse("hdfs", &text).ok();

@@ -1,7 +1,7 @@
 //! The HDFS sink connector, with tables in Hive's metastore.
 //!
-//! It takes the class names, configuration keys and file names of Confluent's connector, and speaks Hadoop's own protocols. The crate must
-//! not know the worker, REST or Kafka's protocol.
+//! It takes the class names, configuration keys and file names of Confluent's connector, and speaks
+//! Hadoop's own protocols. The crate must not know the worker, REST or Kafka's protocol.
 //!
 //! * `protocol`: which renames make files appear exactly once. It does no I/O.
 //! * `sink`: the task. It fills files, uploads them, and runs the protocol.
@@ -12,7 +12,8 @@
 //! # Invariants
 //! * No file in a topic's folder is replaced or removed, except below `.commits` and `.columns`.
 //! * An offset is committed only when the files of all records before it have their final names.
-//! * Files are committed only after the worker has written the dead letters of the records between theirs.
+//! * Files are committed only after the worker has written the dead letters of the records between
+//!   theirs.
 //! * A table has its columns and its partition before a file that needs them appears.
 
 mod address;

@@ -33,7 +33,8 @@ pub(crate) struct Column {
     pub(crate) numbered: bool,
 }
 
-/// The place of the column with this name, or else of the only one that differs from it in letter case alone.
+/// The place of the column with this name, or else of the only one that differs from it in letter
+/// case alone.
 pub(crate) fn find_column(columns: &[Column], name: &str) -> Option<usize> {
     columns.iter().position(|column| column.name == name).or_else(|| {
         let mut alike =

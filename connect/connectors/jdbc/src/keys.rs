@@ -1,6 +1,7 @@
 //! Defining and reading configuration keys, and the keys that both connectors have.
 //!
-//! The text of a key says where it departs from Confluent's: after `Differs:`, or beginning with `Missing:`.
+//! The text of a key says where it departs from Confluent's: after `Differs:`, or beginning with
+//! `Missing:`.
 
 use connect_api::config::{ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 pub(crate) use connect_databases::keys::{

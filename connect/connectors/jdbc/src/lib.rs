@@ -1,7 +1,8 @@
 //! The JDBC source and sink connectors, for PostgreSQL, MySQL and MariaDB.
 //!
-//! They take the class names, configuration keys, `jdbc:` URLs and offsets of Confluent's connectors, and speak the databases' own
-//! protocols. The crate must not know the worker, REST or Kafka's protocol.
+//! They take the class names, configuration keys, `jdbc:` URLs and offsets of Confluent's
+//! connectors, and speak the databases' own protocols. The crate must not know the worker, REST or
+//! Kafka's protocol.
 //!
 //! * `source`: tables or a query become records.
 //! * `sink`: records become rows.
@@ -12,7 +13,8 @@
 //! Invariants:
 //! * An identifier reaches SQL only through `Dialect::quote`, and a value only as a parameter.
 //! * No error, log line or `Debug` output has a password, or the text of a URL.
-//! * A source's offset never passes a row that has not been delivered, or that an open transaction may still commit.
+//! * A source's offset never passes a row that has not been delivered, or that an open transaction
+//!   may still commit.
 //! * When a sink's `put` has returned, each record is committed or reported.
 
 mod cell;

@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-/// A table's name, after those of its database or schema where these are known. It has at least one part, and none is empty.
+/// A table's name, after those of its database or schema where these are known. It has at least one
+/// part, and none is empty.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct TableName(Vec<String>);
 
@@ -11,7 +12,8 @@ impl TableName {
         TableName(vec![schema.to_owned(), name.to_owned()])
     }
 
-    /// Reads `a.b, "c.d"."e"`: commas are between tables and dots between parts, unless they are within double quotes or backticks.
+    /// Reads `a.b, "c.d"."e"`: commas are between tables and dots between parts, unless they are
+    /// within double quotes or backticks.
     pub(crate) fn parse_list(text: &str) -> Option<Vec<TableName>> {
         let (mut tables, mut parts, mut rest) = (Vec::new(), Vec::new(), text.trim());
         if rest.is_empty() {

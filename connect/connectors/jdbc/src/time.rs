@@ -6,7 +6,8 @@ use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
 
 use crate::cell::{Cell, SqlType};
 
-/// The zone of the wall clocks that a database's columns hold. Times beyond the calendar, such as infinity, stay as they are.
+/// The zone of the wall clocks that a database's columns hold. Times beyond the calendar, such as
+/// infinity, stay as they are.
 #[derive(Clone, Debug)]
 pub(crate) struct Zone(TimeZone);
 
@@ -60,7 +61,8 @@ impl Zone {
         }
     }
 
-    /// A time that the wall clock will not go back behind: itself, but for the hour that comes twice when summer time ends.
+    /// A time that the wall clock will not go back behind: itself, but for the hour that comes
+    /// twice when summer time ends.
     pub(crate) fn never_again(&self, wall_clock_us: i64) -> i64 {
         match self.offsets(wall_clock_us) {
             AmbiguousOffset::Fold { before, after } => {

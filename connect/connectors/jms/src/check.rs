@@ -16,7 +16,8 @@ use crate::{amqp, stomp};
 const CHECK_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl Broker {
-    /// Whether a broker answers and lets the user in. It does not subscribe, which would take messages. It blocks.
+    /// Whether a broker answers and lets the user in. It does not subscribe, which would take
+    /// messages. It blocks.
     pub(crate) fn check(mut self) -> Result<(), ConfigProblem> {
         // Only a task knows the folder that relative paths begin in.
         let mut files = FILES.iter().filter_map(|key| self.tls.get(*key));

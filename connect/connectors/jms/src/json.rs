@@ -40,7 +40,8 @@ pub(crate) fn of(schema: Option<&Schema>, value: &Value) -> Json {
     }
 }
 
-/// A primitive value as Kafka's `Values.convertToString` writes it, and any other as JSON. None for null.
+/// A primitive value as Kafka's `Values.convertToString` writes it, and any other as JSON. None for
+/// null.
 pub(crate) fn text(schema: Option<&Schema>, value: &Value) -> Option<String> {
     schema.and_then(|schema| logical_text(schema, value)).or_else(|| match value {
         Value::Null => None,

@@ -1,6 +1,7 @@
 //! Defining configuration keys, and the keys that source and sink have in common.
 //!
-//! The text of a key says where it departs from Confluent's: after `Differs:`, or beginning with `Missing:`.
+//! The text of a key says where it departs from Confluent's: after `Differs:`, or beginning with
+//! `Missing:`.
 
 use connect_api::config::ConfigType::{self, Password};
 pub(crate) use connect_api::config::Values;

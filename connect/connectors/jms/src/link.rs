@@ -27,9 +27,11 @@ pub(crate) struct Subscription {
     pub(crate) max_pending: u32,
 }
 
-/// One connection that receives. When it is dropped, the broker delivers again what was not acknowledged.
+/// One connection that receives. When it is dropped, the broker delivers again what was not
+/// acknowledged.
 pub(crate) trait Consumer: Send {
-    /// Waits without a deadline; heart-beats show whether the broker is there. Nothing is lost if the future is dropped.
+    /// Waits without a deadline; heart-beats show whether the broker is there. Nothing is lost if
+    /// the future is dropped.
     fn receive(&mut self) -> BoxFuture<'_, Result<Incoming, Failure>>;
 
     /// Acknowledges the oldest messages that are not acknowledged yet.
@@ -39,12 +41,14 @@ pub(crate) trait Consumer: Send {
     fn close(self: Box<Self>) -> BoxFuture<'static, ()>;
 }
 
-/// One connection that sends. It is of no use after a failure that may pass, or when one of its futures was dropped.
+/// One connection that sends. It is of no use after a failure that may pass, or when one of its
+/// futures was dropped.
 pub(crate) trait Producer: Send {
     /// Does not wait for the broker's answer.
     fn send(&mut self, message: Outgoing) -> BoxFuture<'_, Result<(), Failure>>;
 
-    /// Waits until the broker has accepted the oldest message that was sent, and that no call has asked for yet.
+    /// Waits until the broker has accepted the oldest message that was sent, and that no call has
+    /// asked for yet.
     fn accepted(&mut self) -> BoxFuture<'_, Result<(), Failure>>;
 
     fn close(self: Box<Self>) -> BoxFuture<'static, ()>;

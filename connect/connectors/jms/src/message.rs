@@ -31,7 +31,8 @@ pub(crate) struct Destination {
 }
 
 impl Destination {
-    /// Reads an address as brokers write it. One that does not say what it is, is of the kind `otherwise`.
+    /// Reads an address as brokers write it. One that does not say what it is, is of the kind
+    /// `otherwise`.
     pub(crate) fn of_address(address: &str, otherwise: Kind) -> Destination {
         let prefixes = [
             ("queue://", Kind::Queue),

@@ -6,7 +6,8 @@ use tokio_util::codec::Decoder;
 use crate::url::Url;
 use crate::{amqp, stomp};
 
-/// Reads the bytes as an AMQP message, as frames of AMQP and of STOMP, and as a URL. Returns how many things they were.
+/// Reads the bytes as an AMQP message, as frames of AMQP and of STOMP, and as a URL. Returns how
+/// many things they were.
 pub fn parse(bytes: &[u8]) -> usize {
     let messages = all(amqp::Frames::default(), bytes).filter_map(|frame| frame.message?.1.ok());
     let messages = messages.chain([Bytes::copy_from_slice(bytes)]);

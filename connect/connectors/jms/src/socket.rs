@@ -1,4 +1,5 @@
-//! The connection to a broker, below either protocol: with TLS, a limit on silence, and a way to end it at once.
+//! The connection to a broker, below either protocol: with TLS, a limit on silence, and a way to
+//! end it at once.
 
 use std::io;
 use std::os::fd::AsFd;

@@ -1,4 +1,5 @@
-//! How many bytes are read from a broker ahead of Kafka. Neither protocol lets a consumer limit them itself.
+//! How many bytes are read from a broker ahead of Kafka. Neither protocol lets a consumer limit
+//! them itself.
 
 use std::collections::VecDeque;
 use std::task::{Context, Poll, Waker};
@@ -56,7 +57,8 @@ impl Window {
         });
     }
 
-    /// For a connection that closes: the broker's answer comes behind the messages that it has sent meanwhile.
+    /// For a connection that closes: the broker's answer comes behind the messages that it has sent
+    /// meanwhile.
     pub(crate) fn remove_limit(&self) {
         self.change(|held| held.is_removed = true);
     }

@@ -8,7 +8,8 @@ pub(crate) fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
     tokio::runtime::Builder::new_current_thread().enable_all().build()
 }
 
-/// Does some work on a thread of its own, because a connector may be called inside a runtime or outside one.
+/// Does some work on a thread of its own, because a connector may be called inside a runtime or
+/// outside one.
 pub(crate) fn block_on(
     action: &str,
     limit: Duration,

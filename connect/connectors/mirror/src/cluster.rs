@@ -12,7 +12,8 @@ use crate::error::During;
 use crate::keys::clients::{BOOTSTRAP, FILE_KEYS, JAAS, Prefixes};
 
 const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
-/// For how long a request is tried again. The caller then reports the failure, and tries again itself.
+/// For how long a request is tried again. The caller then reports the failure, and tries again
+/// itself.
 const RETRY_TIMEOUT_MS: u32 = 10_000;
 const CHECK_TIMEOUT: Duration = Duration::from_secs(8);
 
@@ -66,7 +67,8 @@ impl Cluster {
         FILE_KEYS.iter().any(|known| known.strip_prefix(self.prefix) == Some(key))
     }
 
-    /// Whether it answers and lets the connector in. Not with relative paths: only a running connector knows the worker's folder.
+    /// Whether it answers and lets the connector in. Not with relative paths: only a running
+    /// connector knows the worker's folder.
     pub(crate) fn check(&self) -> Result<(), ConfigProblem> {
         let mut files = self.security.iter().filter(|(key, _)| self.is_file_key(key));
         if files.any(|(_, path)| Path::new(path.trim()).is_relative()) {

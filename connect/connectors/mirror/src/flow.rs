@@ -65,7 +65,8 @@ impl Flow {
         copy.strip_prefix(&self.source_alias)?.strip_prefix(&self.separator)
     }
 
-    /// Whether the name says that the topic's records have come from the target, over however many clusters.
+    /// Whether the name says that the topic's records have come from the target, over however many
+    /// clusters.
     pub(crate) fn is_from_target(&self, topic: &str) -> bool {
         let prefix = format!("{}{}", self.target_alias, self.separator);
         let is_inside =

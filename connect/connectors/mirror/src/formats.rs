@@ -1,5 +1,5 @@
-//! The keys and values of MirrorMaker's records: offset syncs, checkpoints and heartbeats. Numbers are big-endian, and a string has a
-//! length of 16 bits before it.
+//! The keys and values of MirrorMaker's records: offset syncs, checkpoints and heartbeats. Numbers
+//! are big-endian, and a string has a length of 16 bits before it.
 
 use bytes::{Buf, BufMut, Bytes};
 use client::{ConsumerRecord, ProducerRecord, TopicPartition};
@@ -9,7 +9,8 @@ use serde_json::Value as Json;
 
 use crate::offsets::{OffsetSync, Run, TopicIds};
 
-/// The header of an offset sync with the length of its run and the ids of both topics. Kafka reads no headers there.
+/// The header of an offset sync with the length of its run and the ids of both topics. Kafka reads
+/// no headers there.
 pub(crate) const RUN_HEADER: &str = "vltava.run";
 const VERSION: i16 = 0;
 

@@ -1,4 +1,5 @@
-//! `MirrorHeartbeatConnector`: writes a record to the topic `heartbeats` of the worker's cluster, again and again.
+//! `MirrorHeartbeatConnector`: writes a record to the topic `heartbeats` of the worker's cluster,
+//! again and again.
 
 use std::time::Duration;
 

@@ -1,19 +1,23 @@
 //! Connectors that copy topics and the offsets of groups from another cluster to the worker's.
 //!
-//! They take the class names, keys, source offsets and record formats of Kafka's MirrorMaker 2, and the keys of Confluent's Replicator.
-//! The crate must not know the worker or REST.
+//! They take the class names, keys, source offsets and record formats of Kafka's MirrorMaker 2, and
+//! the keys of Confluent's Replicator. The crate must not know the worker or REST.
 //!
 //! * `source`: topics with their records, configs and ACLs.
-//! * `offsets`: where the copy of each record is. `checkpoint`: the offsets of groups, translated by that.
+//! * `offsets`: where the copy of each record is. `checkpoint`: the offsets of groups, translated
+//!   by that.
 //! * `heartbeat`: records that show that a flow works.
-//! * `flow`, `filter`: names of copies and of internal topics, and which topics or groups are meant.
+//! * `flow`, `filter`: names of copies and of internal topics, and which topics or groups are
+//!   meant.
 //! * `cluster`, `blocking`, `internal_topics`, `keys`, `formats`, `error`: what these share.
 //!
 //! Invariants:
 //! * A task leaves no offset of a source partition out without a report.
-//! * A translated offset never passes a record that the group has not read, nor one that another producer has written to the copy.
+//! * A translated offset never passes a record that the group has not read, nor one that another
+//!   producer has written to the copy.
 //! * No default of the target lets a copy delete what its original keeps.
-//! * An offset sync is written only for records that the target has, and under exactly-once only after their commit.
+//! * An offset sync is written only for records that the target has, and under exactly-once only
+//!   after their commit.
 
 mod blocking;
 mod checkpoint;

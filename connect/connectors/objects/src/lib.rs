@@ -1,7 +1,7 @@
 //! The connectors for S3 and compatible stores, Google Cloud Storage and Azure Blob Storage.
 //!
-//! They take the class names and configuration keys of Confluent's connectors. The crate must not know the worker, REST or Kafka's
-//! protocol.
+//! They take the class names and configuration keys of Confluent's connectors. The crate must not
+//! know the worker, REST or Kafka's protocol.
 //!
 //! * `sink`: records become files.
 //! * `source`: files become records.
@@ -10,7 +10,8 @@
 //! Invariants:
 //! * No offset is committed before its record is in a file under its final name.
 //! * A file that is there is never changed.
-//! * A task begins behind the committed offset only if the ledger is of the same topic, and has claimed all records up to there.
+//! * A task begins behind the committed offset only if the ledger is of the same topic, and has
+//!   claimed all records up to there.
 //! * Credentials are looked for only where the configuration says, and no error shows one.
 
 mod sink;

@@ -13,7 +13,7 @@ pub(super) struct Header {
 }
 
 impl Header {
-    /// The header and its length. None if `bytes` do not hold all of it.
+    /// Returns the header and its length, or `None` if `bytes` is incomplete.
     pub(super) fn parse(avro: &Avro, bytes: &[u8]) -> Result<Option<(Header, usize)>, FileError> {
         let Some(mut rest) = bytes.strip_prefix(MAGIC) else {
             return match bytes.len() < MAGIC.len() {

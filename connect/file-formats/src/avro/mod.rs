@@ -1,4 +1,5 @@
-//! Avro's object container files: a header with the schema, then blocks of values, each followed by the header's marker.
+//! Avro's object container files: a header with the schema, then blocks of values, each followed by
+//! the header's marker.
 
 mod header;
 mod reader;

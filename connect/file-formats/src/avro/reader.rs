@@ -11,10 +11,10 @@ use crate::{FileError, Next};
 
 const MAX_HEADER_BYTES: usize = 16 << 20;
 
-/// The longest that the two numbers in front of a block can be.
+/// Maximum length of a block's count and size prefix.
 const MAX_PREFIX_BYTES: usize = 20;
 
-/// How many values a block may have beyond one for each byte. A record without fields takes no bytes.
+/// Values allowed in a block beyond one per byte. Records without fields take no bytes.
 const FREE_VALUES: u64 = 1 << 20;
 
 #[derive(Debug)]
@@ -22,7 +22,7 @@ pub(crate) struct Reader {
     avro: Avro,
     window: Window,
     header: Option<Header>,
-    /// What is left of the current block, decompressed, and how many values that is.
+    /// The decompressed remainder of the current block, and its value count.
     block: Bytes,
     values: u64,
 }
@@ -32,7 +32,7 @@ impl Reader {
         Reader { avro, window: Window::new(length), header: None, block: Bytes::new(), values: 0 }
     }
 
-    /// Reads the header, or returns what it needs for that.
+    /// Reads the header, or requests more input.
     fn begin(&mut self) -> Result<Option<Next>, FileError> {
         if let Some((header, length)) = Header::parse(&self.avro, &self.window.bytes)? {
             self.window.bytes.advance(length);
@@ -91,7 +91,8 @@ impl Decoding for Reader {
     }
 }
 
-/// Takes the number of values and the compressed bytes of the next block. Without a whole block: what is needed, or the end.
+/// Takes the next block's value count and compressed bytes. Otherwise requests more input or
+/// reports EOF.
 fn cut_block(
     window: &mut Window,
     marker: &Marker,

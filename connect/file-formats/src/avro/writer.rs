@@ -15,7 +15,7 @@ use crate::writer::{Encoding, check_schema};
 const BLOCK_BYTES: usize = 256 << 10;
 const BLOCK_VALUES: i64 = 1 << 16;
 
-/// What all files of one schema share.
+/// State shared by all files with the same schema.
 #[derive(Debug)]
 pub(crate) struct Plan {
     schema: Option<Schema>,
@@ -79,7 +79,7 @@ impl Encoding for Writer {
         let (values, block) = (std::mem::take(&mut self.values), std::mem::take(&mut self.block));
         if values > 0 {
             let block = self.plan.codec.compress(block).map_err(FileError::unwritable)?;
-            // Two numbers and the marker.
+            // Count, size and sync marker.
             out.reserve(block.len() + 36);
             put_long(out, values);
             put_bytes(out, &block);

@@ -14,7 +14,7 @@ pub(super) const ENHANCED: &str = "enhanced.avro.schema.support";
 pub(super) const OPTIONAL_MAP_KEYS: &str = "allow.optional.map.keys";
 pub(super) const SCRUB_NAMES: &str = "scrub.invalid.names";
 
-/// The keys for the type and the level of compression, as the connectors for S3, Google's store and Azure's call them.
+/// Compression type and level keys of the S3, GCS and Azure connectors.
 pub(super) const GZIP_KEYS: [(&str, &str); 3] = [
     ("s3.compression.type", "s3.compression.level"),
     ("gcs.compression.type", "gcs.compression.level"),

@@ -1,4 +1,4 @@
-//! From a connector's configuration to the settings of a format.
+//! Parses format settings from a connector configuration.
 
 mod keys;
 mod separator;
@@ -19,11 +19,11 @@ pub(crate) struct Settings {
     pub(crate) gzip: Option<flate2::Compression>,
     pub(crate) numeric_decimals: bool,
     pub(crate) replace_null: bool,
-    /// What follows each value in a file of raw bytes.
+    /// Terminator of each value in a raw bytes file.
     pub(crate) separator: Vec<u8>,
 }
 
-/// The format that `class_key` names, the end of its files' names, and its settings.
+/// Returns the format selected by `class_key`, its file extension and its settings.
 pub(crate) fn parse(
     config: &Config,
     class_key: &str,
@@ -85,7 +85,7 @@ fn kind_of(class: &str) -> Result<FormatKind, String> {
     }
 }
 
-/// Each codec with what it adds to a file's name.
+/// Returns each codec with its file name suffix.
 fn parquet_codecs() -> [(&'static str, (Compression, &'static str)); 6] {
     [
         ("none", (Compression::UNCOMPRESSED, "")),
@@ -111,7 +111,7 @@ impl Values {
         })
     }
 
-    /// The choice that a key names, in any letter case.
+    /// Parses an enumerated value, ignoring case.
     fn choose<T: Copy, const N: usize>(&mut self, key: &str, choices: &[(&str, T); N]) -> T {
         let text = self.parsed.text(key).unwrap_or_default();
         choose(key, text, choices).unwrap_or_else(|problem| {

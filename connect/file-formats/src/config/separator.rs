@@ -3,7 +3,7 @@
 /// The longest separator, in bytes.
 const MAX_BYTES: usize = 256;
 
-/// Replaces Java's escapes. Blanks around the text are dropped as in every value, unless they are all there is.
+/// Resolves Java escapes. Trims whitespace unless the value consists only of whitespace.
 pub(super) fn parse(text: &str) -> Result<Vec<u8>, String> {
     let text = if text.trim().is_empty() { text } else { text.trim() };
     let (mut separator, mut rest) = (String::new(), text.chars());

@@ -1,4 +1,4 @@
-//! Writes one member of gzip in pieces, and keeps no compressor between them.
+//! Writes a single gzip member incrementally, without keeping a compressor between pieces.
 //!
 //! Several members would be simpler, but Java's reader may stop after one of them without an error.
 
@@ -26,7 +26,7 @@ impl Gzip {
         Gzip { level, has_header: false, crc: Crc::new() }
     }
 
-    /// Appends blocks that refer to no earlier piece and end at a whole byte.
+    /// Appends self-contained blocks that end on a byte boundary.
     pub(super) fn append(&mut self, plain: &[u8], out: &mut Vec<u8>) -> Result<(), FileError> {
         if !std::mem::replace(&mut self.has_header, true) {
             out.extend(MAGIC.into_iter().chain(HEADER));

@@ -9,19 +9,19 @@ use super::gzip;
 use crate::reader::Window;
 use crate::{FileError, Next};
 
-/// How many compressed bytes are decompressed at once. They can become a thousand times as many.
+/// Compressed bytes processed per step. They can expand a thousandfold.
 const STEP_BYTES: usize = 4 << 10;
 
 #[derive(Debug)]
 pub(super) struct Plain {
     window: Window,
-    /// Whether the first bytes are still to decide if the file is gzipped.
+    /// Whether gzip detection is pending.
     detects: bool,
     gzip: Option<Box<MultiGzDecoder<Vec<u8>>>>,
 }
 
 impl Plain {
-    /// Without `gzipped`, the file's first bytes decide.
+    /// Detects gzip from the first bytes if `gzipped` is `None`.
     pub(super) fn new(length: u64, gzipped: Option<bool>) -> Plain {
         let gzip = (gzipped == Some(true) && length > 0).then(decoder);
         Plain { window: Window::new(length), detects: gzipped.is_none(), gzip }
@@ -34,7 +34,7 @@ impl Plain {
         self.window.supply(bytes);
     }
 
-    /// Makes a step, which may append to `out`. If it cannot: what is needed, or the end.
+    /// Advances one step, possibly appending to `out`. Otherwise requests input or reports EOF.
     pub(super) fn step(&mut self, out: &mut BytesMut) -> Result<Option<Next>, FileError> {
         let input = &mut self.window.bytes;
         if !input.is_empty() {

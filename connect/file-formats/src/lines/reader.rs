@@ -1,4 +1,4 @@
-//! Reads values that a separator follows. The last one may lack it.
+//! Reads separator-terminated values. The final separator is optional.
 
 use std::sync::Arc;
 
@@ -20,9 +20,9 @@ pub(crate) struct Reader {
     settings: Arc<Settings>,
     plain: Plain,
     pending: BytesMut,
-    /// No separator begins in this many bytes of `pending`.
+    /// Length of the prefix of `pending` in which no separator starts.
     searched: usize,
-    /// The number of the last line that was cut off, from 1.
+    /// One-based number of the last line read.
     line: u64,
 }
 
@@ -34,7 +34,7 @@ impl Reader {
         Reader { kind, settings, plain, pending: BytesMut::new(), searched: 0, line: 0 }
     }
 
-    /// The next line without its separator. Without a whole line: what is needed, or the end.
+    /// Returns the next line without its separator. Otherwise requests input or reports EOF.
     fn cut(&mut self) -> Result<Result<Bytes, Next>, FileError> {
         let separator = super::separator(self.kind, &self.settings);
         loop {
@@ -113,7 +113,7 @@ impl Decoding for Reader {
     }
 }
 
-/// An empty separator is found nowhere, so that the whole file is one value.
+/// An empty separator never matches, so the whole file is one value.
 fn find(bytes: &[u8], separator: &[u8]) -> Option<usize> {
     let (first, mut from) = (separator.first()?, 0);
     loop {
@@ -125,7 +125,7 @@ fn find(bytes: &[u8], separator: &[u8]) -> Option<usize> {
     }
 }
 
-/// The depth is bounded by the parser's.
+/// The parser's depth limit bounds the recursion.
 fn schemaless(json: Json) -> Value {
     match json {
         Json::Null => Value::Null,

@@ -1,4 +1,4 @@
-//! Puts a row together from the entries of its columns.
+//! Assembles rows from column entries.
 
 use std::ops::Range;
 
@@ -9,14 +9,14 @@ use super::cursor::{Cursor, disagree};
 use super::leaf::{Leaf, Stored};
 use crate::FileError;
 
-/// The most memory that one row may take. A few bytes of a file can stand for a long list of long strings.
+/// Memory limit per row. A few encoded bytes can expand to a long list of long strings.
 const MAX_ROW_BYTES: usize = 256 << 20;
 
-/// How the values of one field are read.
+/// Read plan for one field.
 #[derive(Debug)]
 pub(super) struct Node {
     pub(super) schema: Schema,
-    /// The levels at which the value is there.
+    /// The levels at which the value is present.
     pub(super) at: Levels,
     /// The columns of all leaves below it. There is at least one.
     pub(super) columns: Range<usize>,
@@ -95,7 +95,7 @@ impl Row<'_> {
         self.cursors[node.columns.start].peek().map(|next| next.definition).ok_or_else(disagree)
     }
 
-    /// Passes the entry that each column has for a null or an empty list.
+    /// Skips each column's entry for a null or an empty list.
     fn pass(&mut self, node: &Node) -> Result<(), FileError> {
         self.cursors[node.columns.clone()].iter_mut().try_for_each(Cursor::pass)
     }

@@ -15,10 +15,11 @@ use bytes::Bytes;
 
 use super::column::{Column, Values};
 
-/// How many entries are handed to the encoder at once, unless a row has more.
+/// Entries per encoder call, unless a single row has more.
 const BATCH_ENTRIES: usize = 4096;
 
-/// Only strings and bytes get dictionaries. For numbers one costs more time than it saves room.
+/// Enables dictionaries only for strings and bytes. For numbers, the space saved is not worth the
+/// time.
 pub(super) fn properties(codec: Compression, columns: &SchemaDescriptor) -> WriterPropertiesPtr {
     let builder = WriterProperties::builder()
         .set_compression(codec)
@@ -61,7 +62,7 @@ fn whole<T: DataType>(
         .map(drop)
 }
 
-/// The encoder wants 32 bytes for each value beside its content, so it gets a few at a time.
+/// Encodes in batches, because the encoder has 32 bytes of overhead per value.
 fn in_batches<T: DataType<T: From<ByteArray>>>(
     column: &Column,
     all: &Bytes,
@@ -94,7 +95,7 @@ fn part<'a>(levels: &'a [i16], range: &Range<usize>) -> Option<&'a [i16]> {
     levels.get(range.clone()).filter(|levels| !levels.is_empty())
 }
 
-/// What the footer says of a chunk whose row group begins at `position` in the file.
+/// Returns the footer metadata of a chunk whose row group starts at `position`.
 pub(super) fn placed(chunk: ColumnChunkMetaData, position: i64) -> Result<ColumnChunkMetaData> {
     let statistics = match chunk.statistics() {
         Some(Statistics::ByteArray(own)) => Some(Statistics::ByteArray(copied(own))),
@@ -114,7 +115,8 @@ pub(super) fn placed(chunk: ColumnChunkMetaData, position: i64) -> Result<Column
     }
 }
 
-/// The least and the greatest value are views into the whole column, which they would keep in memory until the file ends.
+/// Copies the minimum and maximum, which would otherwise keep the whole column in memory until the
+/// file ends.
 fn copied<T: AsRef<[u8]> + From<Vec<u8>>>(own: &ValueStatistics<T>) -> ValueStatistics<T> {
     let copy = |value: &T| T::from(value.as_ref().to_vec());
     let (min, max) = (own.min_opt().map(copy), own.max_opt().map(copy));

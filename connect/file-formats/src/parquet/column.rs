@@ -1,4 +1,4 @@
-//! The entries that one column has in the row group that is being written.
+//! Buffers one column of the row group being written.
 
 use ::parquet::basic::Type as Physical;
 use ::parquet::schema::types::ColumnDescriptor;
@@ -9,9 +9,9 @@ use super::shred::unexpected;
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Levels {
-    /// How many of the optional values and lists on the way to the leaf are there.
+    /// Number of optional values and lists present on the path to the leaf.
     pub(super) definition: i16,
-    /// Which of the lists around the leaf gets another item. 0 begins a row.
+    /// The enclosing list that repeats. 0 starts a row.
     pub(super) repetition: i16,
 }
 
@@ -28,7 +28,7 @@ pub(super) enum Values {
 
 #[derive(Debug)]
 pub(super) struct Column {
-    /// A kind of levels is not kept if its highest is 0.
+    /// Maximum levels. Levels whose maximum is 0 are not stored.
     pub(super) highest: Levels,
     pub(super) definitions: Vec<i16>,
     pub(super) repetitions: Vec<i16>,

@@ -1,4 +1,4 @@
-//! Goes through the entries of one chunk, which it decodes a batch of rows at a time.
+//! Iterates over a column chunk, decoding one batch of rows at a time.
 
 use ::parquet::basic::Type as Physical;
 use ::parquet::column::reader::ColumnReaderImpl;
@@ -134,7 +134,7 @@ impl Cursor {
         self.values.get(self.next_value - 1).ok_or_else(disagree)
     }
 
-    /// Passes an entry that has none.
+    /// Skips an entry without a value.
     pub(super) fn pass(&mut self) -> Result<(), FileError> {
         self.peek().filter(|next| next.definition < self.present).ok_or_else(disagree)?;
         self.next_entry += 1;

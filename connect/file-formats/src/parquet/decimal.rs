@@ -1,18 +1,18 @@
-//! Decimals, which Parquet has with a precision and Connect without.
+//! Decimal conversion. Parquet requires a precision, but Connect does not.
 
 use connect_api::{DataError, Schema, logical};
 
-/// The parameter of a decimal's schema that says how many digits it may have.
+/// Schema parameter for a decimal's precision.
 pub(super) const PRECISION: &str = "connect.decimal.precision";
 
-/// The most digits that Hive, Spark and DuckDB calculate with.
+/// Maximum precision in Hive, Spark and DuckDB.
 const USUAL_PRECISION: u32 = 38;
 
-/// About what [`logical::MAX_DECIMAL_BYTES`] hold.
+/// Approximate number of digits that fit in [`logical::MAX_DECIMAL_BYTES`].
 const MAX_PRECISION: u32 = 2400;
 
-/// How many digits the decimals of `schema` have in a Parquet file: its parameter `connect.decimal.precision`, or else 38. If the scale
-/// leaves no digit in front of the point then, 38 more than the scale.
+/// Returns the Parquet precision for `schema`: `connect.decimal.precision`, or 38 by default. If
+/// that leaves no integer digit, returns the scale plus 38.
 pub fn decimal_precision(schema: &Schema) -> u32 {
     let scale = logical::decimal_scale(schema).unwrap_or(0).max(0).unsigned_abs();
     let stated = schema.parameters().get(PRECISION).and_then(|text| text.trim().parse().ok());
@@ -29,7 +29,7 @@ pub(super) struct Decimal {
     pub(super) precision: u32,
     /// The fewest bytes that hold every value of that precision.
     pub(super) length: usize,
-    /// The smallest number with too many digits, where that has 128 bits at most.
+    /// The smallest number that exceeds the precision, if it fits in 128 bits.
     bound: Option<u128>,
 }
 
@@ -68,7 +68,7 @@ impl Decimal {
     }
 }
 
-/// The same number without the bytes that only repeat its sign.
+/// Strips redundant sign-extension bytes.
 pub(super) fn shortest(mut unscaled: &[u8]) -> &[u8] {
     while let [0, 0..0x80, ..] | [0xff, 0x80..=0xff, ..] = unscaled {
         unscaled = &unscaled[1..];

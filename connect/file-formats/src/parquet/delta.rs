@@ -1,5 +1,5 @@
-//! Checks the counts in a page of strings in a delta encoding. The crate `parquet` makes room for as many lengths as they state,
-//! and copies each string with the prefix that it shares with the one before it.
+//! Validates the counts in delta-encoded string pages. The `parquet` crate allocates for the
+//! declared number of lengths, and expands each string's shared prefix.
 
 use ::parquet::basic::Encoding;
 use ::parquet::column::page::Page;
@@ -12,11 +12,12 @@ pub(super) fn is_used(page: &Page) -> bool {
     matches!(page.encoding(), Encoding::DELTA_LENGTH_BYTE_ARRAY | Encoding::DELTA_BYTE_ARRAY)
 }
 
-/// The bytes of the page's strings together. None if it states more lengths than it has entries, or ends before them.
+/// Returns the total size of the page's strings, or `None` if the page is truncated or declares
+/// more lengths than entries.
 pub(super) fn string_bytes(page: &Page, column: &ColumnDescriptor) -> Option<u64> {
     let runs = match page.encoding() {
         Encoding::DELTA_LENGTH_BYTE_ARRAY => 1,
-        // The lengths of the prefixes, then those of the rests.
+        // Prefix lengths, then suffix lengths.
         Encoding::DELTA_BYTE_ARRAY => 2,
         _ => return Some(0),
     };
@@ -27,7 +28,7 @@ pub(super) fn string_bytes(page: &Page, column: &ColumnDescriptor) -> Option<u64
     (0..runs).map(|_| sum_of_run(&mut values, page.num_values().into())).sum()
 }
 
-/// What follows the levels.
+/// Returns the data after the levels.
 fn values<'a>(page: &'a Page, column: &ColumnDescriptor) -> Option<&'a [u8]> {
     match page {
         Page::DataPageV2 { buf, def_levels_byte_len, rep_levels_byte_len, .. } => {
@@ -50,7 +51,8 @@ fn values<'a>(page: &'a Page, column: &ColumnDescriptor) -> Option<&'a [u8]> {
     }
 }
 
-/// A run is a header with the first number, then blocks: the least difference, the bit widths of the miniblocks, and the miniblocks.
+/// A run is a header with the first value, then blocks: minimum delta, miniblock bit widths and
+/// miniblocks.
 fn sum_of_run(input: &mut &[u8], most: u64) -> Option<u64> {
     let (block, miniblocks, count) = (unsigned(input)?, unsigned(input)?, unsigned(input)?);
     let per_miniblock = block.checked_div(miniblocks).filter(|per| *per > 0 && count <= most)?;
@@ -75,7 +77,7 @@ fn sum_of_run(input: &mut &[u8], most: u64) -> Option<u64> {
     Some(sum)
 }
 
-/// One of numbers of `width` bits each. The lowest bits come first.
+/// Reads a bit-packed number of `width` bits, least significant bit first.
 fn unpack(packed: &[u8], index: usize, width: usize) -> Option<u32> {
     let first = index * width;
     let bytes = packed.get(first / 8..(first + width).div_ceil(8)).filter(|_| width <= 32)?;
@@ -91,8 +93,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_few_bytes_that_stand_for_long_strings_count_as_those() {
-        // 33 prefixes: none, then each 1,000 longer and by turns 1 more. Then 33 rests of 1,000 bytes.
+    fn counts_expanded_size_of_strings() {
+        // 33 prefixes, starting at 0 and growing by 1,000 or 1,001 alternately. Then 33 suffixes of
+        // 1,000 bytes.
         let prefixes = [0x80, 1, 4, 33, 0, 0xd0, 0xf, 1, 0, 0, 0, 0x55, 0x55, 0x55, 0x55];
         let rests = [0x80, 1, 4, 33, 0xd0, 0xf, 0, 0, 0, 0, 0];
         let page = Page::DataPage {

@@ -1,4 +1,4 @@
-//! Reads the footer of a Parquet file, which has its schema and says where its row groups are.
+//! Reads the Parquet footer, which holds the schema and row group locations.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -16,7 +16,7 @@ const MAX_FOOTER_BYTES: usize = 32 << 20;
 /// After the footer: its length and the magic bytes.
 const TRAILER_BYTES: usize = 8;
 
-/// Where Java's writer of Parquet from Avro puts the schema.
+/// Metadata key under which Java's parquet-avro stores the schema.
 const JAVA_SCHEMA_KEY: &str = "parquet.avro.schema";
 
 #[derive(Debug)]
@@ -25,7 +25,7 @@ pub(super) struct Footer {
     pub(super) root: Node,
 }
 
-/// How many of the last bytes of a file the footer takes, by the end of that file.
+/// Returns the number of trailing bytes that the footer occupies, given the file's tail.
 pub(super) fn length(tail: &[u8]) -> Result<usize, FileError> {
     let stated = tail.strip_suffix(MAGIC).and_then(<[u8]>::last_chunk);
     let stated =
@@ -39,7 +39,7 @@ pub(super) fn length(tail: &[u8]) -> Result<usize, FileError> {
 }
 
 impl Footer {
-    /// `bytes` are the last [`length`] of the file.
+    /// Parses the last [`length`] bytes of the file.
     pub(super) fn parse(avro: &Avro, bytes: &[u8]) -> Result<Footer, FileError> {
         let bytes = &bytes[..bytes.len().saturating_sub(TRAILER_BYTES)];
         nesting::check(bytes)?;
@@ -63,7 +63,7 @@ impl Footer {
     }
 }
 
-/// Runs a decoder of the crate `parquet`, which panics at some kinds of damage.
+/// Runs a `parquet` decoder, catching the panics that some corrupt input causes.
 pub(super) fn guarded<T>(decode: impl FnOnce() -> Result<T, ParquetError>) -> Result<T, FileError> {
     match catch_unwind(AssertUnwindSafe(decode)) {
         Ok(Ok(decoded)) => Ok(decoded),

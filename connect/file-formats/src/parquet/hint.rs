@@ -1,8 +1,10 @@
-//! A hint is the part of the schema that the writer stated for the same place. It is used wherever it agrees with the columns.
+//! A hint is the corresponding part of the writer's schema. It is used where it matches the
+//! columns.
 
 use connect_api::{Schema, SchemaBuilder, logical};
 
-/// The hint if it has the same values as the columns' own schema, or else that.
+/// Returns the hint if it describes the same values as the derived schema, or else the derived
+/// schema.
 pub(super) fn chosen(builder: SchemaBuilder, optional: bool, hint: Option<&Schema>) -> Schema {
     let own = if optional { builder.optional() } else { builder }.build();
     let agrees = |hint: &&Schema| {

@@ -1,4 +1,4 @@
-//! From Parquet's schema to Connect's, and the plan for putting rows together.
+//! Converts a Parquet schema to a Connect schema and a row assembly plan.
 
 use ::parquet::basic::{ConvertedType as Meaning, Repetition};
 use ::parquet::schema::types::Type as Column;
@@ -23,14 +23,14 @@ pub(super) fn interpret(message: &Column, hint: Option<&Schema>) -> Result<Node,
 }
 
 struct Interpreter {
-    /// How many columns there are so far.
+    /// Number of columns so far.
     columns: usize,
 }
 
 type Interpreted = Result<Node, FileError>;
 
 impl Interpreter {
-    /// `around` are the highest levels of what encloses the field.
+    /// `around` holds the maximum levels of the field's parent.
     fn field(&mut self, field: &Column, around: Levels, hint: Option<&Schema>) -> Interpreted {
         match repetition(field) {
             Repetition::REQUIRED => self.value(field, around, false, hint),
@@ -40,7 +40,7 @@ impl Interpreter {
                 true,
                 hint,
             ),
-            // Outside a list it is a list itself.
+            // A repeated field outside a list is itself a list.
             Repetition::REPEATED => {
                 let item =
                     self.value(field, inside(around), false, hint.and_then(Schema::value_schema))?;
@@ -49,7 +49,7 @@ impl Interpreter {
         }
     }
 
-    /// The value of a field, at the levels at which it is there.
+    /// Interprets a field's value at the levels where it is present.
     fn value(
         &mut self,
         field: &Column,
@@ -70,7 +70,7 @@ impl Interpreter {
         };
         let parts = if entries.is_group() { entries.get_fields() } else { &[] };
         let item_hint = hint.and_then(Schema::value_schema);
-        // Older writers put the items directly into the repeated field, and gave it such a name.
+        // Legacy writers store items directly in the repeated field, under these names.
         let is_item = entries.name() == "array" || entries.name().ends_with("_tuple");
         match (field.get_basic_info().converted_type(), parts) {
             (Meaning::LIST, [item]) if !is_item => {

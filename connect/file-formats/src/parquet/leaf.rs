@@ -1,4 +1,4 @@
-//! What the values of one column are in Connect's data model.
+//! Maps column values to Connect's data model.
 
 use ::parquet::basic::{ConvertedType as Meaning, Type as Physical};
 use ::parquet::schema::types::Type as Column;
@@ -9,7 +9,7 @@ use protocol::Str;
 use super::decimal::{PRECISION, shortest};
 use crate::FileError;
 
-/// A value as a column has it.
+/// A physical column value.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Stored<'a> {
     Boolean(bool),
@@ -19,7 +19,7 @@ pub(super) enum Stored<'a> {
     Bytes(&'a [u8]),
 }
 
-/// How the values of a column are converted.
+/// Conversion for a column's values.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Leaf {
     Plain(Type),
@@ -29,7 +29,7 @@ pub(super) enum Leaf {
 }
 
 impl Leaf {
-    /// The conversion and the schema for a primitive column. `hint` is the schema that the writer stated.
+    /// Returns the conversion and schema for a primitive column. `hint` is the writer's schema.
     pub(super) fn of(column: &Column, hint: Option<&Schema>) -> (Leaf, SchemaBuilder) {
         let plain = |type_| (Leaf::Plain(type_), SchemaBuilder::new(type_));
         let named =

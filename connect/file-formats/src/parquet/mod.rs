@@ -1,11 +1,13 @@
-//! Parquet files. The crate `parquet` encodes and decodes pages and the footer; rows are split into columns and put together here.
+//! Parquet files. The `parquet` crate handles pages and the footer. This module shreds and
+//! assembles rows.
 //!
 //! | | schema | rows and columns | row groups and the footer |
 //! |---|---|---|---|
 //! | writing | `plan`, `types` | `shred`, `column`, `decimal` | `writer`, `chunk` |
 //! | reading | `interpret`, `hint`, `leaf` | `assemble`, `cursor` | `reader`, `footer`, `row_group` |
 //!
-//! The crate `parquet` believes the sizes that a file states, so `nesting`, `pages` and `delta` check them first.
+//! The `parquet` crate trusts declared sizes, so `nesting`, `pages` and `delta` validate them
+//! first.
 
 mod assemble;
 mod chunk;
@@ -33,10 +35,11 @@ pub(crate) use self::writer::Writer;
 
 const MAGIC: &[u8] = b"PAR1";
 
-/// The footer's entry with the values' schema in Avro's language. It keeps the names, versions and defaults that Parquet has no place for.
+/// Footer key for the Avro schema, which preserves the names, versions and defaults that Parquet
+/// cannot store.
 const SCHEMA_KEY: &str = "connect.avro.schema";
 
-/// The column of values that are no structs.
+/// Column name for non-struct values.
 const VALUE_COLUMN: &str = "value";
 
 const MAX_COLUMNS: usize = 10_000;

@@ -1,7 +1,8 @@
-//! Checks how deep a footer's schema is nested. The crate `parquet` recurses into it without a limit.
+//! Checks how deep a footer's schema is nested. The crate `parquet` recurses into it without a
+//! limit.
 //!
-//! The footer is a struct in Thrift's compact encoding. Its field 2 lists the schema's elements depth first, and field 5 of an element is
-//! the number of its children.
+//! The footer is a struct in Thrift's compact encoding. Its field 2 lists the schema's elements
+//! depth first, and field 5 of an element is the number of its children.
 
 use connect_formats::avro::take_long;
 use connect_formats::limits::MAX_DEPTH;
@@ -12,7 +13,7 @@ use crate::FileError;
 /// A list or map of Connect is two levels in Parquet.
 const MAX_LEVELS: usize = 2 * MAX_DEPTH + 1;
 
-/// The deepest that Thrift's structs and lists are nested in a footer.
+/// Maximum nesting depth of Thrift structs and lists in a footer.
 const MAX_THRIFT_DEPTH: usize = 16;
 
 const I32: u8 = 5;
@@ -29,7 +30,7 @@ pub(super) fn check(mut footer: &[u8]) -> Result<(), FileError> {
     });
     scanned.ok_or_else(|| FileError::damaged("the footer cannot be decoded"))?;
     let columns = children.iter().filter(|count| **count <= 0).count();
-    // For each enclosing group, how many of its children are still to come.
+    // Remaining children of each enclosing group.
     let mut open: Vec<i64> = Vec::new();
     for count in children {
         while open.pop_if(|left| *left <= 0).is_some() {}
@@ -61,7 +62,7 @@ fn elements(input: &mut &[u8], children: &mut Vec<i64>) -> Option<()> {
 
 type Visitor<'a> = dyn FnMut(&mut &[u8], i64, u8) -> Option<()> + 'a;
 
-/// Calls `field` with the id and the type of each field of a struct. It has to take the field's value.
+/// Calls `field` with each struct field's ID and type. It must consume the value.
 fn fields(input: &mut &[u8], field: &mut Visitor<'_>) -> Option<()> {
     let mut id = 0i64;
     loop {
@@ -105,7 +106,7 @@ fn list_header(input: &mut &[u8]) -> Option<(u64, u8)> {
     Some((count, header & 0xf))
 }
 
-/// A number of seven bits a byte. Avro's `long` is the same, with the sign in its lowest bit.
+/// Reads an unsigned varint. Avro's `long` is the same, with the sign in the lowest bit.
 pub(super) fn unsigned(input: &mut &[u8]) -> Option<u64> {
     take_long(input).ok().map(|number| ((number << 1) ^ (number >> 63)).cast_unsigned())
 }

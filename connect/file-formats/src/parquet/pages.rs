@@ -1,4 +1,5 @@
-//! The pages of one chunk, decompressed and checked within limits before the crate `parquet` decodes them.
+//! The pages of one chunk, decompressed and checked within limits before the crate `parquet`
+//! decodes them.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -14,25 +15,25 @@ use bytes::Bytes;
 use super::delta;
 use crate::{FileError, compression};
 
-/// The most memory that the pages for one batch of rows may take, with what is decoded from them.
+/// Memory limit for the pages of one batch of rows, including decoded data.
 const MAX_BATCH_BYTES: usize = 512 << 20;
 
-/// The memory of a decoded entry, at most.
+/// Maximum size of a decoded entry.
 const ENTRY_BYTES: usize = 36;
 
 type Decompress = fn(&[u8]) -> Result<Vec<u8>, FileError>;
 
 pub(super) struct Pages {
-    /// It takes the chunk for uncompressed.
+    /// Treats the chunk as uncompressed.
     stored: SerializedPageReader<Bytes>,
     decompress: Option<Decompress>,
     column: ColumnDescPtr,
-    /// What the pages of all columns have taken for the current batch.
+    /// Memory used by all columns' pages for the current batch.
     spent: Arc<AtomicUsize>,
 }
 
 impl Pages {
-    /// `bytes` are those of the chunk alone.
+    /// `bytes` contains only the chunk.
     pub(super) fn new(
         chunk: &ColumnChunkMetaData,
         bytes: Bytes,
@@ -62,7 +63,7 @@ impl Pages {
         if let Some(decompress) = self.decompress {
             decompress_page(&mut page, decompress)?;
         }
-        // Of other pages no more entries are decoded than a batch has rows.
+        // Other pages decode at most one entry per row of the batch.
         let decoded_whole =
             page.is_dictionary_page() || self.column.max_rep_level() > 0 || delta::is_used(&page);
         let entries = if decoded_whole { page.num_values() as usize } else { 0 };
@@ -82,7 +83,7 @@ impl Pages {
 }
 
 fn decompress_page(page: &mut Page, decompress: Decompress) -> Result<(), FileError> {
-    // The levels in a page of the second version are never compressed.
+    // Levels in v2 data pages are never compressed.
     let (buffer, plain) = match page {
         Page::DataPageV2 { is_compressed: false, .. } => return Ok(()),
         Page::DataPageV2 { buf, def_levels_byte_len, rep_levels_byte_len, .. } => {

@@ -1,4 +1,4 @@
-//! From Connect's schema to Parquet's, and the plan for splitting its values into columns.
+//! Converts a Connect schema to a Parquet schema and a shredding plan.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -15,14 +15,14 @@ use super::types::{group, leaf};
 use super::{MAX_COLUMNS, VALUE_COLUMN, chunk};
 use crate::config::Settings;
 
-/// What all files of one schema share.
+/// State shared by all files with the same schema.
 #[derive(Debug)]
 pub(crate) struct Plan {
     pub(super) schema: Schema,
     pub(super) root: Node,
     pub(super) columns: SchemaDescPtr,
     pub(super) properties: WriterPropertiesPtr,
-    /// The schema in Avro's language, if that can express it.
+    /// The equivalent Avro schema, if there is one.
     pub(super) described: Option<String>,
 }
 
@@ -52,7 +52,7 @@ pub(super) fn refused(why: impl std::fmt::Display) -> DataError {
 
 struct Planner {
     replace_null: bool,
-    /// How many columns there are so far.
+    /// Number of columns so far.
     columns: usize,
 }
 

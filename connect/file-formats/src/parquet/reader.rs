@@ -20,7 +20,7 @@ pub(crate) struct Reader {
     group: Option<RowGroup>,
 }
 
-/// The last range that was asked for. A small file comes whole with its footer, and is asked for only once.
+/// The last requested range. A small file is fetched once, together with its footer.
 #[derive(Debug)]
 struct Held {
     file_length: u64,
@@ -36,7 +36,7 @@ impl Held {
             return Ok(self.bytes.slice(within(range.start)..within(range.end)));
         }
         (self.start, self.bytes) = (range.start, Bytes::new());
-        // Small row groups that follow come with it.
+        // Read ahead to include subsequent small row groups.
         let end = range.end.max(range.start + CHUNK_BYTES as u64).min(self.file_length);
         Err(Next::Needs(range.start..end))
     }
@@ -52,7 +52,7 @@ impl Reader {
         Reader { avro, held, footer: None, next_group: 0, group: None }
     }
 
-    /// Reads the footer, or returns what it needs for that.
+    /// Reads the footer, or requests more input.
     fn begin(&mut self) -> Result<Option<Next>, FileError> {
         let length = match self.held.tail(CHUNK_BYTES) {
             Ok(tail) => footer::length(&tail)?,

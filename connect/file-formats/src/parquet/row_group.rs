@@ -16,7 +16,7 @@ use crate::FileError;
 
 const MAX_ROW_GROUP_BYTES: usize = 256 << 20;
 
-/// A batch has this many rows at most, and about this many bytes and entries by what the footer says.
+/// Batch limits. Bytes and entries are estimated from the footer.
 const BATCH_ROWS: u64 = 1024;
 const BATCH_SIZE: u64 = 1 << 20;
 
@@ -29,7 +29,7 @@ pub(super) struct RowGroup {
     decoded: u64,
 }
 
-/// Where in a file of `length` bytes the chunks of a row group are.
+/// Returns a row group's byte range in a file of `length` bytes.
 pub(super) fn range(group: &RowGroupMetaData, length: u64) -> Result<Range<u64>, FileError> {
     let mut all: Option<Range<u64>> = None;
     for chunk in group.columns() {
@@ -44,7 +44,7 @@ pub(super) fn range(group: &RowGroupMetaData, length: u64) -> Result<Range<u64>,
 }
 
 fn chunk_range(chunk: &ColumnChunkMetaData) -> Option<Range<u64>> {
-    // Some writers say 0 for no dictionary.
+    // Some writers use 0 to mean no dictionary.
     let dictionary = chunk.dictionary_page_offset().filter(|offset| *offset > 0);
     let start = u64::try_from(dictionary.unwrap_or(chunk.data_page_offset())).ok()?;
     let length = u64::try_from(chunk.compressed_size()).ok().filter(|length| *length > 0)?;
@@ -56,7 +56,7 @@ fn outside() -> FileError {
 }
 
 impl RowGroup {
-    /// `bytes` are those of its [`range`], which begins at `start`.
+    /// `bytes` covers the row group's [`range`], which begins at `start`.
     pub(super) fn new(
         group: &RowGroupMetaData,
         start: u64,

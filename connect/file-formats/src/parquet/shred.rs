@@ -1,4 +1,5 @@
-//! Splits a value into entries of columns. The levels of an entry say where in the value it belongs, or where a null or an empty list is.
+//! Splits a value into entries of columns. The levels of an entry say where in the value it
+//! belongs, or where a null or an empty list is.
 
 use std::ops::Range;
 
@@ -7,11 +8,11 @@ use connect_api::{DataError, Type, Value};
 use super::column::{Column, Levels};
 use super::decimal::Decimal;
 
-/// How the values of one schema are split.
+/// Shredding plan for one schema.
 #[derive(Debug)]
 pub(super) struct Node {
     pub(super) optional: bool,
-    /// What is written instead of null.
+    /// Replacement for null.
     pub(super) default: Option<Value>,
     /// The columns of all leaves below it.
     pub(super) columns: Range<usize>,
@@ -28,7 +29,8 @@ pub(super) enum Shape {
 }
 
 impl Node {
-    /// Appends entries, and returns their size. `lists` is the number of lists and maps around the value.
+    /// Appends entries, and returns their size. `lists` is the number of lists and maps around the
+    /// value.
     pub(super) fn shred(
         &self,
         value: &Value,
@@ -42,7 +44,8 @@ impl Node {
             _ => value,
         };
         at.definition += i16::from(self.optional);
-        // An item is one level deeper. The first one repeats what its list repeats, the others repeat the list.
+        // Items are one level deeper. The first inherits the repetition level, and the rest repeat
+        // this list.
         let item_at = |index: usize| Levels {
             definition: at.definition + 1,
             repetition: if index == 0 { at.repetition } else { lists + 1 },

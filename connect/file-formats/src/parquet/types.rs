@@ -1,4 +1,4 @@
-//! Parquet's types for groups, and for Connect's values that have no parts.
+//! Parquet types for groups and for Connect primitives.
 
 use std::sync::Arc;
 

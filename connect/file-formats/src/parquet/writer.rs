@@ -1,4 +1,5 @@
-//! Writes a Parquet file: collects a row group in columns, and remembers for the footer where each went.
+//! Writes a Parquet file, buffering each row group by column and recording its location for the
+//! footer.
 
 use std::sync::Arc;
 
@@ -19,7 +20,7 @@ use crate::writer::{Encoding, check_schema};
 /// A row group ends when its values have this size.
 const ROW_GROUP_BYTES: usize = 8 << 20;
 
-/// The memory that the description of a chunk takes, with an estimate for its statistics.
+/// Memory used by a chunk's metadata, including an estimate for statistics.
 const CHUNK_MEMORY: usize = size_of::<ColumnChunkMetaData>() + 128;
 
 #[derive(Debug)]
@@ -29,7 +30,7 @@ pub(crate) struct Writer {
     columns: Vec<Column>,
     rows: usize,
     size: usize,
-    /// How long the file is so far.
+    /// Current file length.
     position: i64,
     row_groups: Vec<RowGroupMetaData>,
 }

@@ -1,4 +1,4 @@
-//! Avro files beside the crate `apache-avro`.
+//! Interoperability with the `apache-avro` crate.
 
 use apache_avro::{Codec, Reader, Writer};
 use connect_api::{SchemaAndValue, Value};
@@ -6,13 +6,14 @@ use connect_api::{SchemaAndValue, Value};
 use crate::support::{format, random_values, write};
 
 #[test]
-fn another_implementation_reads_our_files_and_we_read_its_files() {
+fn interoperates_with_apache_avro() {
     let mut compared = 0;
     for seed in 0..60 {
         let (name, codec) =
             [("null", Codec::Null), ("deflate", Codec::Deflate(Default::default()))]
                 [seed as usize % 2];
-        // The other implementation drops the attributes that keep Connect's schema, and the order of a map's keys.
+        // The other implementation drops the attributes that keep Connect's schema, and the order
+        // of a map's keys.
         let format = format("AvroFormat", &[("avro.codec", name), ("connect.meta.data", "false")]);
         let ours = write(&format, &random_values(seed, 12), 5);
         let reader = Reader::new(&ours[..]).unwrap();
@@ -32,7 +33,7 @@ fn another_implementation_reads_our_files_and_we_read_its_files() {
 }
 
 #[test]
-fn values_without_a_schema_come_back() {
+fn schemaless_values_round_trip() {
     let map =
         Value::Map(vec![(Value::string("a"), Value::Array(vec![Value::Int64(1), Value::Null]))]);
     let values = [SchemaAndValue { schema: None, value: map }, SchemaAndValue::NULL];

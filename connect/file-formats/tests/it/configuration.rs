@@ -1,4 +1,4 @@
-//! From keys to formats.
+//! Format configuration.
 
 use connect_file_formats::FileFormat;
 
@@ -26,7 +26,7 @@ fn the_class_and_the_codec_give_the_extension() {
 }
 
 #[test]
-fn each_wrong_value_is_named() {
+fn reports_each_invalid_value() {
     let wrong = [
         ("avro.codec", "bzip2"),
         ("format.bytearray.extension", "/x"),

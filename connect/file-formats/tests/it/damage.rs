@@ -1,4 +1,4 @@
-//! Files that are damaged, or made to exhaust a reader.
+//! Corrupt files and resource exhaustion.
 
 use bytes::Bytes;
 use connect_file_formats::{FileError, Next};
@@ -10,7 +10,7 @@ use crate::parsers;
 use crate::support::{CODECS, GZIP, format, random_values, write};
 
 #[test]
-fn changed_bytes_give_values_or_an_error() {
+fn mutated_files_never_panic() {
     let all =
         CODECS.into_iter().chain([("JsonFormat", GZIP.0, GZIP.1), ("JsonFormat", GZIP.0, "none")]);
     let mut files: Vec<_> = (0..)
@@ -35,7 +35,7 @@ fn changed_bytes_give_values_or_an_error() {
             match rng.u8(..3) {
                 0 => changed[at] = rng.u8(..),
                 1 => changed[at] ^= 1 << rng.u8(..8),
-                // A very large number, wherever there is one.
+                // Turns any number at this position into a very large one.
                 _ => changed.iter_mut().skip(at).take(4).for_each(|byte| *byte = 0xfe),
             }
             errors += usize::from(!parsers::file(class, &changed));
@@ -45,7 +45,7 @@ fn changed_bytes_give_values_or_an_error() {
 }
 
 #[test]
-fn a_file_that_is_cut_short_is_an_error() {
+fn rejects_truncated_file() {
     for class in ["AvroFormat", "ParquetFormat", "JsonFormat"] {
         let format = format(class, &[GZIP]);
         let file = write(&format, &random_values(3, 4), 4);
@@ -56,7 +56,7 @@ fn a_file_that_is_cut_short_is_an_error() {
 }
 
 #[test]
-fn a_schema_that_is_nested_too_deeply_is_refused() {
+fn rejects_deeply_nested_schema() {
     let count = 100_000u32;
     // Field 2 is a list of structs, each with the name "a" and one child.
     let mut footer =
@@ -69,7 +69,7 @@ fn a_schema_that_is_nested_too_deeply_is_refused() {
 }
 
 #[test]
-fn a_block_that_expands_too_much_is_refused() {
+fn rejects_decompression_bomb() {
     let format = format("Avro", &[("avro.codec", "zstandard")]);
     let mut file = format.writer(None).unwrap().finish().unwrap().to_vec();
     let marker = file[file.len() - 16..].to_vec();
@@ -84,7 +84,7 @@ fn a_block_that_expands_too_much_is_refused() {
 }
 
 #[test]
-fn a_reader_asks_again_and_takes_no_other_bytes() {
+fn reader_repeats_request_and_rejects_other_bytes() {
     let mut reader = format("Json", &[]).reader(4);
     assert_eq!([reader.read(), reader.read()], [Ok(Next::Needs(0..4)), Ok(Next::Needs(0..4))]);
     reader.supply(Bytes::from_static(b"1\n"));

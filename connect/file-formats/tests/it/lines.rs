@@ -23,7 +23,7 @@ fn json_is_a_line_for_each_value() {
 }
 
 #[test]
-fn lines_as_people_type_them_are_read() {
+fn reads_hand_written_lines() {
     let values = |class, file: &'static str, skip| {
         let found =
             read(&format(class, &[]), &Bytes::from(file), skip).map_err(|e| e.to_string())?;

@@ -1,4 +1,4 @@
-//! What only Parquet has. The tests of the object store's connectors check its files with DuckDB.
+//! Parquet-specific tests. The object store connector tests also check files with DuckDB.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use parquet::schema::parser::parse_message_type;
 
 use crate::support::{format, record, text, write};
 
-/// A file with one column of strings, as another writer makes it: `["a", "ab", "abc" …]` and `[]`.
+/// Builds a third-party file with one string column: `["a", "ab", "abc" …]` and `[]`.
 pub(crate) fn foreign(
     field: &str,
     levels: i16,
@@ -116,7 +116,7 @@ fn null_becomes_the_default_unless_that_is_turned_off() {
 }
 
 #[test]
-fn schemas_that_parquet_cannot_hold_are_refused_with_the_field() {
+fn unsupported_schema_error_names_field() {
     let refusal =
         |schema: Option<&Schema>| format("Parquet", &[]).writer(schema).unwrap_err().to_string();
     let with = |schema: SchemaBuilder| {

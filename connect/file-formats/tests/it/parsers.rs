@@ -1,4 +1,4 @@
-//! The readers of files, given any bytes. The tests in `damage` and the target in `fuzz` call the same function.
+//! Runs the readers on arbitrary bytes. Shared by the `damage` tests and the `fuzz` target.
 
 use bytes::Bytes;
 use connect_api::config::Config;

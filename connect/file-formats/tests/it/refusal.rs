@@ -6,7 +6,7 @@ use connect_api::{Schema, SchemaAndValue, SchemaBuilder, Value, logical};
 use crate::support::{format, record, text, write};
 
 #[test]
-fn a_refused_value_leaves_the_file_as_it_was() {
+fn rejected_value_leaves_file_unchanged() {
     let price = logical::decimal(0).parameter("connect.decimal.precision", "3").build();
     let item = SchemaBuilder::structure().field("name", Schema::optional_string());
     let item = item.field("count", Schema::int32()).field("price", price).build();

@@ -1,4 +1,4 @@
-//! What holds for every format.
+//! Properties common to all formats.
 
 use bytes::Bytes;
 use connect_api::{Schema, SchemaAndValue, SchemaBuilder, Value};
@@ -6,7 +6,7 @@ use connect_api::{Schema, SchemaAndValue, SchemaBuilder, Value};
 use crate::support::{CODECS, GZIP, format, random_values, read, text, write};
 
 #[test]
-fn random_values_come_back_with_their_schema_from_any_place() {
+fn random_values_round_trip_from_any_position() {
     for seed in 0..180 {
         let (class, key, codec) = CODECS[seed as usize % CODECS.len()];
         let (format, values) = (format(class, &[(key, codec)]), random_values(seed, 20));
@@ -40,7 +40,7 @@ fn the_size_does_not_depend_on_blocks_or_codecs() {
 }
 
 #[test]
-fn values_that_are_no_structs_come_back() {
+fn non_struct_values_round_trip() {
     let bytes = SchemaAndValue::new(Schema::bytes(), Value::Bytes(Bytes::from_static(b"ab")));
     let null = SchemaAndValue::new(Schema::optional_string(), Value::Null);
     for class in ["AvroFormat", "ParquetFormat"] {

@@ -1,4 +1,4 @@
-//! What the tests share.
+//! Shared test helpers.
 
 use bytes::Bytes;
 use connect_api::config::Config;
@@ -40,7 +40,7 @@ pub(crate) fn text(text: &str) -> SchemaAndValue {
     SchemaAndValue::new(Schema::optional_string(), Value::string(text))
 }
 
-/// Random values of one random struct. Its decimals have no byte too many, as those that Parquet gives back.
+/// Generates values of a random struct. Decimals are minimally encoded, as Parquet returns them.
 pub(crate) fn random_values(seed: u64, count: usize) -> Vec<SchemaAndValue> {
     let mut random = Random { rng: Rng::with_seed(seed), flat: false };
     let schema = loop {
@@ -93,7 +93,7 @@ pub(crate) fn write(format: &FileFormat, values: &[SchemaAndValue], per_block: u
     file.into()
 }
 
-/// The values after the first `skip`, and the length of each range that was asked for.
+/// Returns the values after the first `skip`, and the length of each requested range.
 pub(crate) fn read(
     format: &FileFormat,
     file: &Bytes,

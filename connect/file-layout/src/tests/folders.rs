@@ -10,7 +10,7 @@ fn folder(config: &str, field: Value, now: &str) -> String {
 }
 
 #[test]
-fn folders_of_time_are_in_the_zone() {
+fn time_directories_use_configured_zone() {
     let based = "partitioner.class=timebased; partition.duration.ms=600000; path.format";
     for (config, expected) in [
         ("", "partition=3"),
@@ -25,7 +25,7 @@ fn folders_of_time_are_in_the_zone() {
 }
 
 #[test]
-fn a_time_is_read_from_a_field_as_people_write_it() {
+fn parses_common_timestamp_formats_from_field() {
     let config = "partitioner.class=Hourly; timestamp.extractor=recordfield; timestamp.field=f; timezone=Europe/Prague";
     let time = ms("2026-07-01T10:30:00Z");
     let texts =
@@ -40,7 +40,7 @@ fn a_time_is_read_from_a_field_as_people_write_it() {
 }
 
 #[test]
-fn a_field_names_one_folder() {
+fn field_maps_to_one_directory() {
     for (field, expected) in [
         (Value::string("../a b/č"), "f=..%2Fa b%2Fč"),
         (Value::Int64(-7), "f=-7"),
@@ -89,17 +89,17 @@ proptest! {
     #![proptest_config(seeded())]
 
     #[test]
-    fn any_text_is_one_part_and_is_read_back(text in "[./%\\\\=2Fa\\x00é]{0,6}") {
+    fn any_text_round_trips_as_one_segment(text in "[./%\\\\=2Fa\\x00é]{0,6}") {
         parsers::paths(&text);
     }
 
     #[test]
-    fn no_pattern_leaves_the_folder(pattern in "[./'YMdSZE=]{0,12}", time: i64, shift in 0..40) {
+    fn no_pattern_escapes_directory(pattern in "[./'YMdSZE=]{0,12}", time: i64, shift in 0..40) {
         parsers::paths(&format!("{pattern}\n{}", time >> shift));
     }
 
     #[test]
-    fn any_name_or_time_is_read_or_refused(text in "([0-9]{1,20}[-+.T:é]){0,4}") {
+    fn any_name_or_time_is_parsed_or_rejected(text in "([0-9]{1,20}[-+.T:é]){0,4}") {
         parsers::paths(&text);
     }
 }

@@ -1,4 +1,4 @@
-//! What holds for any text. The fuzz target `paths` runs it too.
+//! Properties of arbitrary input, shared with the `paths` fuzz target.
 
 use connect_api::config::Config;
 use connect_api::{ConnectRecord, RawRecord, SchemaAndValue, SinkRecord, TopicPartition, Value};

@@ -2,11 +2,11 @@ use super::*;
 use crate::Places;
 
 #[test]
-fn a_remembered_place_is_that_of_the_layout() {
+fn cached_place_matches_layout() {
     let hourly = "partitioner.class=Hourly; timezone=Europe/Prague";
     for config in ["", hourly, "partitioner.class=Field; partition.field.name=f"] {
         let (layout, mut places) = (parse(config).unwrap(), Places::default());
-        // The clocks are put back in this night.
+        // Daylight saving time ends during this night.
         for step in 0..40 {
             let (mut record, now) =
                 (record(Value::Int64(step)), ms("2026-10-24T22:00Z") + step * 600_000);

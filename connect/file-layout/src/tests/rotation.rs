@@ -6,7 +6,7 @@ fn place(folder: &str, time_ms: i64) -> Place {
 }
 
 #[test]
-fn files_end_by_count_and_size() {
+fn rotates_by_count_and_size() {
     let mut rotation = parse("rotate.size.bytes=100").unwrap().rotation();
     for (bytes, is_full) in [(1, false), (1, false), (1, true), (99, false), (1, true)] {
         rotation.add(&place("a", 0), bytes, 0);
@@ -18,7 +18,7 @@ fn files_end_by_count_and_size() {
 }
 
 #[test]
-fn files_end_by_record_time_and_folders() {
+fn rotates_by_record_time_and_directory() {
     for (config, next, ends) in [
         ("rotate.interval.ms=10", place("a", 109), false),
         ("rotate.interval.ms=10", place("a", 110), true),
@@ -52,7 +52,7 @@ fn the_schedule_is_counted_from_local_midnight() {
 }
 
 #[test]
-fn each_record_puts_off_the_end_of_an_idle_partition() {
+fn each_record_resets_idle_timeout() {
     let mut rotation = parse("rotate.idle.ms=10").unwrap().rotation();
     for now in [0, 7] {
         rotation.add(&place("a", 0), 1, now);

@@ -32,7 +32,7 @@ fn versions_decide_between_a_projection_and_a_new_file() {
 }
 
 #[test]
-fn numbers_are_widened_and_what_does_not_fit_gets_a_new_file() {
+fn widens_numbers_and_rotates_on_incompatible_value() {
     let old = order(1, &[("id", Schema::optional_int32(), Value::Int32(7))]);
     let wide = order(2, &[("id", Schema::int64(), Value::Int64(7))]);
     assert_eq!(Backward.fit(wide.schema.as_ref(), &old), Fit::Projected(wide.clone()));

@@ -1,4 +1,4 @@
-//! From the attributes of an Avro type to the name, version, parameters and default of Connect's schema.
+//! Maps Avro attributes to the name, version, parameters and default of a Connect schema.
 
 use bytes::Bytes;
 use connect_api::{SchemaBuilder, Type, logical};
@@ -13,7 +13,7 @@ use crate::format::FormatError;
 use crate::identifier;
 use crate::model;
 
-/// What the place where a type is used adds to it.
+/// Attributes contributed by a type's use site.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Place<'a> {
     pub(super) optional: bool,
@@ -50,7 +50,7 @@ impl Interpreter<'_> {
         let Some(default) = place.default.or(node.attributes.get("connect.default")) else {
             return Ok(Reading { schema: builder.build(), step });
         };
-        // A default that is no value of its type is left out, as Avro's own readers leave it out.
+        // Ignore a default that does not match its type, as Avro readers do.
         let mut reading = Reading { schema: builder.clone().build(), step };
         let bytes = defaults::to_bytes(self.types, id, default, &mut self.visited).map(Bytes::from);
         let value = bytes.and_then(|bytes| reading.read(&mut Input::new(&bytes)));
@@ -73,7 +73,7 @@ fn logical_name(node: &Node) -> Option<&'static str> {
     Some(known.find(|(_, type_, avro)| *type_ == physical && avro.eq_ignore_ascii_case(stated))?.0)
 }
 
-/// What `connect.meta.data` switches on.
+/// Applies the attributes enabled by `connect.meta.data`.
 fn meta_data(node: &Node, place: Place<'_>, mut builder: SchemaBuilder) -> SchemaBuilder {
     let mut texts = Vec::new();
     match &node.kind {

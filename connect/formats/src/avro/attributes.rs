@@ -1,6 +1,6 @@
-//! The attributes of an Avro type that keep what Connect's schema says beside its shape.
+//! Avro attributes that preserve Connect schema metadata.
 //!
-//! They come in the order of Confluent's converter, because registries compare schemas as text.
+//! Their order matches Confluent's converter, because registries compare schemas as text.
 
 use connect_api::{Schema, Type, logical};
 use serde_json::{Map, Value as Json, json};
@@ -9,7 +9,7 @@ use super::{Avro, defaults, names};
 use crate::format::FormatError;
 use crate::model;
 
-/// The most bytes of a fixed that is written. A decimal is padded to that length.
+/// Maximum size of a written `fixed`. Decimals are padded to the declared size.
 pub(super) const MAX_FIXED_BYTES: usize = 1 << 20;
 
 pub(super) fn attributes(avro: &Avro, schema: &Schema) -> Result<Map<String, Json>, FormatError> {

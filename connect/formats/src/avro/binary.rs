@@ -8,7 +8,7 @@ use crate::format::FormatError;
 use crate::limits::Allowance;
 use crate::varint;
 
-/// The most items that room is made for before they were read.
+/// Maximum number of items to preallocate.
 const MAX_RESERVED_ITEMS: usize = 1024;
 
 /// Appends a `long`.
@@ -19,7 +19,7 @@ pub fn put_long(out: &mut Vec<u8>, number: i64) {
 /// Takes a `long` from the front of `input`.
 ///
 /// # Errors
-/// When the input ends in it, or it has more than 64 bits.
+/// If the input is truncated or the number exceeds 64 bits.
 pub fn take_long(input: &mut &[u8]) -> Result<i64, FormatError> {
     varint::take(input).map(varint::unzigzag)
 }
@@ -29,7 +29,7 @@ pub(super) fn put_size(out: &mut Vec<u8>, size: usize) {
     put_long(out, size as i64);
 }
 
-/// Appends bytes after their length.
+/// Appends length-prefixed bytes.
 pub fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
     put_size(out, bytes.len());
     out.extend_from_slice(bytes);
@@ -66,7 +66,7 @@ impl<'a> Input<'a> {
         take_long(&mut self.rest)
     }
 
-    /// How many bytes were read.
+    /// Returns the number of bytes read.
     pub(super) fn position(&self) -> usize {
         self.whole.len() - self.rest.len()
     }
@@ -102,7 +102,7 @@ impl<'a> Input<'a> {
         text.map(Value::String).map_err(|_| FormatError::data("a string is not UTF-8"))
     }
 
-    /// The branch of a union or the symbol of an enum.
+    /// Reads a union branch or an enum symbol.
     pub(super) fn one_of<'b, T>(&mut self, choices: &'b [T]) -> Result<&'b T, FormatError> {
         self.choose(choices, Input::long)
     }

@@ -1,4 +1,4 @@
-//! From Connect's schema and the Avro schema that its values are written in, to the plan for writing them.
+//! Builds a write plan from a Connect schema and a target Avro schema.
 
 use connect_api::{Schema, Type};
 
@@ -36,7 +36,7 @@ pub(super) struct Binder<'a> {
 pub(super) type Bound<T = Writing> = Result<T, FormatError>;
 
 impl Binder<'_> {
-    /// For a value that may be null.
+    /// Binds a nullable value.
     pub(super) fn any(&mut self, schema: &Schema, id: Id, in_field: bool, depth: usize) -> Bound {
         let mut writing = self.present(schema, None, id, depth)?;
         let replaced = !schema.is_optional() || (in_field && !self.avro.keep_nulls);
@@ -55,7 +55,7 @@ impl Binder<'_> {
         Ok(writing)
     }
 
-    /// `member` is the place and the name that the schema has in a union.
+    /// `member` is the schema's index and name within a union.
     fn present(
         &mut self,
         schema: &Schema,

@@ -1,4 +1,4 @@
-//! A plan for reading, and how it is carried out.
+//! Read plans and their execution.
 
 use bytes::Bytes;
 use connect_api::{Schema, SchemaAndValue, Value};
@@ -8,7 +8,7 @@ use super::binary::Input;
 use crate::format::{Decoder, FormatError};
 use crate::model;
 
-/// How the values of one type are read, and the schema that they get.
+/// The read plan and resulting schema for one type.
 #[derive(Debug)]
 pub(super) struct Reading {
     pub(super) schema: Schema,
@@ -23,15 +23,16 @@ pub(super) enum Step {
     Double,
     String,
     Bytes,
-    /// Bytes without a length, as the registry's serializers write a payload whose whole schema is `bytes`.
+    /// Bytes without a length, as the registry's serializers write a payload whose whole schema is
+    /// `bytes`.
     Rest,
     Fixed(usize),
     Enum(Vec<Str>),
     Array(Box<Reading>),
-    /// A map, or an array of pairs: their bytes are alike.
+    /// A map or an array of pairs, which have the same encoding.
     Map(Box<(Reading, Reading)>),
     Record(Vec<Reading>),
-    /// A union that is read as its one type. `None` is the branch of null.
+    /// A union read as its only non-null type. `None` is the null branch.
     Optional(Vec<Option<Reading>>),
     /// A union that is read as a struct. Each branch but null has the index of its field.
     Union(Vec<Option<(usize, Reading)>>),

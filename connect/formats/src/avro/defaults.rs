@@ -1,4 +1,4 @@
-//! Defaults, which a schema has as JSON.
+//! JSON-encoded default values.
 
 use connect_api::{Schema, Value};
 use serde_json::{Number, Value as Json, json};
@@ -10,7 +10,7 @@ use crate::format::FormatError;
 use crate::limits::Visited;
 use crate::{deadline, identifier, model};
 
-/// The default of a schema as JSON. None if it has none, or JSON cannot say it.
+/// Returns the schema's default as JSON, or `None` if it is absent or not representable.
 pub(super) fn to_json(avro: &Avro, schema: &Schema) -> Option<Json> {
     value_to_json(avro, schema, schema.default_value()?).filter(|json| !json.is_null())
 }
@@ -21,7 +21,7 @@ fn value_to_json(avro: &Avro, schema: &Schema, value: &Value) -> Option<Json> {
     Some(match value {
         Value::Null => Json::Null,
         Value::Boolean(flag) => json!(flag),
-        // By way of its digits, or 0.1 would become 0.10000000149.
+        // Convert via a string, or 0.1 would become 0.10000000149.
         Value::Float32(number) => Number::from_f64(number.to_string().parse().ok()?)?.into(),
         Value::Float64(number) => Number::from_f64(*number)?.into(),
         Value::String(text) => json!(text.as_str()),
@@ -42,7 +42,7 @@ fn value_to_json(avro: &Avro, schema: &Schema, value: &Value) -> Option<Json> {
             let pairs = pairs.iter().map(|(k, v)| Some(json!({"key": key(k)?, "value": item(v)?})));
             pairs.collect::<Option<_>>()?
         }
-        // The default of a union is one of its first branch.
+        // A union's default must match its first branch.
         Value::Struct(union) if names::is_union(schema) => {
             value_to_json(avro, &schema.fields().first()?.schema, union.values().first()?)?
         }
@@ -130,7 +130,7 @@ impl Writer<'_> {
     }
 }
 
-/// JSON has each byte as the character of that number.
+/// Decodes bytes stored in JSON as one code point each.
 pub(super) fn latin1(text: &str) -> Option<Vec<u8>> {
     text.chars().map(|character| character.try_into().ok()).collect()
 }

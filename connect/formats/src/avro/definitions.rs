@@ -13,7 +13,8 @@ use crate::format::FormatError;
 use crate::{identifier, model};
 
 impl Describer<'_> {
-    /// Refers to a type by its name, or defines it with the members that `body` gives for its namespace.
+    /// Refers to a type by its name, or defines it with the members that `body` gives for its
+    /// namespace.
     fn named(
         &mut self,
         (kind, name): (&str, &str),

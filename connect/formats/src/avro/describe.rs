@@ -1,4 +1,4 @@
-//! From Connect's schema to the JSON of an Avro schema, as Avro's Java library prints it.
+//! Converts a Connect schema to Avro schema JSON, formatted as by Avro's Java library.
 
 use connect_api::{Schema, Type};
 use serde_json::{Value as Json, json};
@@ -41,7 +41,8 @@ impl Describer<'_> {
         })
     }
 
-    /// The default of a field, other than null. An optional struct has null first, whatever its default is.
+    /// The default of a field, other than null. An optional struct has null first, whatever its
+    /// default is.
     pub(super) fn default(&self, schema: &Schema) -> Option<Json> {
         let null_first = schema.is_optional() && schema.type_() == Type::Struct;
         defaults::to_json(self.avro, schema).filter(|_| !null_first)

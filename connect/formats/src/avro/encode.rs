@@ -1,4 +1,4 @@
-//! A plan for writing, and how it is carried out.
+//! Write plans and their execution.
 
 use std::collections::HashMap;
 
@@ -9,10 +9,10 @@ use super::binary::{put_bytes, put_items, put_long, put_size};
 use crate::format::{Encoder, FormatError};
 use crate::model;
 
-/// How the values of one schema are written.
+/// The write plan for one schema.
 #[derive(Debug)]
 pub(super) struct Writing {
-    /// What null is written as: a union's branch, or a default.
+    /// The encoding of null: a union branch or a default.
     pub(super) null: Option<Vec<u8>>,
     /// The branch of a union that other values are written in.
     pub(super) branch: Option<usize>,
@@ -25,7 +25,7 @@ pub(super) enum Step {
     Integer,
     Float,
     Double,
-    /// A string or bytes, after their length.
+    /// A length-prefixed string or bytes.
     Sized,
     /// See [`super::decode::Step::Rest`].
     Rest,
@@ -35,10 +35,10 @@ pub(super) enum Step {
     },
     Enum(HashMap<String, usize>),
     Array(Box<Writing>),
-    /// A map, or an array of pairs: their bytes are alike.
+    /// A map or an array of pairs, which have the same encoding.
     Map(Box<(Writing, Writing)>),
     Record(Vec<Source>),
-    /// A struct that stands for a union, by its fields.
+    /// A struct representing a union, with one plan per field.
     Union(Vec<Writing>),
     /// A member of a union that the schema has no branch for.
     Refused(FormatError),

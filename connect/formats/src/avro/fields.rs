@@ -1,4 +1,4 @@
-//! Which field of a struct goes into which field of a record.
+//! Maps struct fields to record fields.
 
 use std::collections::HashMap;
 

@@ -1,4 +1,4 @@
-//! From Avro's JSON encoding to the binary one. The value of a union is null, or an object that names the branch.
+//! Converts Avro's JSON encoding to binary. A union value is null or an object naming the branch.
 
 use std::collections::HashSet;
 
@@ -118,7 +118,7 @@ impl Writer<'_> {
         }
     }
 
-    /// The index of the branch that a value names, and what it has there. A name may lack its namespace.
+    /// Returns the index and value of the named branch. The namespace is optional.
     fn branch<'j>(
         &self,
         branches: &[Id],

@@ -1,4 +1,4 @@
-//! From Avro's types to the shape of Connect's schema, and the plan for reading its values.
+//! Converts Avro types to a Connect schema and a read plan.
 
 use connect_api::{Schema, SchemaBuilder, Type};
 use protocol::Str;
@@ -27,7 +27,7 @@ pub(super) fn interpret(
 pub(super) struct Interpreter<'a> {
     pub(super) avro: &'a Avro,
     pub(super) types: &'a Types,
-    /// The types that enclose the one in hand.
+    /// The types enclosing the current one.
     path: Vec<Id>,
     pub(super) visited: Visited,
 }
@@ -109,7 +109,8 @@ impl Interpreter<'_> {
     }
 
     fn optional(&mut self, branches: &[Id], place: Place<'_>) -> Result<Reading, FormatError> {
-        // As in Confluent's converter, the field's default is not passed on. If it were, sinks would see it in place of null.
+        // As in Confluent's converter, the field's default is not passed on. If it were, sinks
+        // would see it in place of null.
         let optional = place.optional || branches.len() == 2;
         let place = Place { optional, field: place.field, ..Place::default() };
         let mut readings = Vec::new();

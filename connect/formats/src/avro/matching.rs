@@ -1,4 +1,4 @@
-//! Which of Avro's types can hold the values of one of Connect's.
+//! Compatibility of Avro types with Connect types.
 
 use connect_api::{Schema, Type, logical};
 
@@ -7,7 +7,7 @@ use super::types::{Id, Kind, Types};
 use crate::identifier;
 use crate::model;
 
-/// The better comes first.
+/// Match quality, best first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Match {
     SameName,
@@ -16,7 +16,8 @@ pub(super) enum Match {
     Wider,
 }
 
-/// Looks at the type itself, and not at its fields or items. `member` is the name that the schema has in a union.
+/// Looks at the type itself, and not at its fields or items. `member` is the name that the schema
+/// has in a union.
 pub(super) fn matching(
     schema: &Schema,
     member: Option<&str>,
@@ -45,7 +46,7 @@ pub(super) fn matching(
         | (Type::Bytes, Kind::Fixed(_)) => Match::Wider,
         _ => return None,
     };
-    // Milliseconds written as microseconds, or cents as thousandths, would be other values.
+    // A different unit or scale would change the value.
     if let (Some(ours), Some(theirs)) = (names::logical_type(schema), node.text("logicalType")) {
         let scale = model::int(&node.attributes, "scale").unwrap_or(0);
         let other_scale = logical::decimal_scale(schema).is_some_and(|own| own != scale);
@@ -53,7 +54,7 @@ pub(super) fn matching(
             return None;
         }
     }
-    // The bytes of a decimal without its scale would be another number.
+    // Dropping a decimal's scale would change the value.
     if let (Some(scale), None) = (logical::decimal_scale(schema), node.text("logicalType")) {
         let mut stated = model::stated_parameters(&node.attributes);
         if !stated.any(|(name, value)| name == logical::SCALE && value.parse() == Ok(scale)) {
@@ -69,7 +70,7 @@ pub(super) fn matching(
     })
 }
 
-/// A schema as messages name it.
+/// Describes a schema for error messages.
 pub(super) fn label(schema: &Schema) -> String {
     match (names::logical_type(schema), logical::decimal_scale(schema)) {
         (_, Some(scale)) => format!("decimal of scale {scale}"),

@@ -1,4 +1,4 @@
-//! Avro's binary encoding, with the mapping of schemas that Confluent's converter has.
+//! Avro binary encoding, using the schema mapping of Confluent's converter.
 //!
 //! | from | to | file |
 //! |---|---|---|
@@ -8,9 +8,10 @@
 //! | Avro's types | Connect's schema and a plan for reading | `interpret`, `annotate`, `decode` |
 //! | the JSON encoding | the binary one, and back | `from_json`, `to_json` |
 //!
-//! `sequence` makes the same plans for values that follow each other, as in a container file.
+//! `sequence` builds the same plans for consecutive values, as in a container file.
 //!
-//! Schemas are parsed here because the mapping lives in attributes of primitive types, which Avro's own crate drops.
+//! Schemas are parsed here because the mapping lives in attributes of primitive types, which Avro's
+//! own crate drops.
 
 mod annotate;
 mod attributes;
@@ -43,14 +44,15 @@ pub use self::sequence::SequenceDecoder;
 use self::types::{Kind, Types};
 use crate::format::{Decoder, Definition, Encoder, Fit, Format, FormatError};
 
-/// The format, and how it maps schemas. The defaults are Confluent's.
+/// The Avro format and its schema mapping options. Defaults match Confluent's.
 #[derive(Clone, Copy, Debug)]
 pub struct Avro {
-    /// Attributes such as `connect.name` keep what Avro cannot say.
+    /// Preserves Connect metadata in attributes such as `connect.name`.
     pub meta_data: bool,
-    /// Strings that came from enums are written as enums, and the members of unions have full names.
+    /// Strings that came from enums are written as enums, and the members of unions have full
+    /// names.
     pub enhanced: bool,
-    /// Characters that Avro does not allow in names are replaced instead of refused.
+    /// Replaces invalid characters in names instead of rejecting them.
     pub scrub_names: bool,
     /// A map whose keys are optional strings is written as a map instead of an array of pairs.
     pub optional_map_keys: bool,

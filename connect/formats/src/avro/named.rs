@@ -1,4 +1,5 @@
-//! The named types of a schema that is being written. Avro defines each once, and refers to it afterwards.
+//! The named types of a schema that is being written. Avro defines each once, and refers to it
+//! afterwards.
 
 use std::collections::HashMap;
 
@@ -14,12 +15,12 @@ pub(super) enum Use {
     Again,
 }
 
-/// The first schema of each name.
+/// The first schema defined under each name.
 #[derive(Default)]
 pub(super) struct Defined(HashMap<String, Schema>);
 
 impl Defined {
-    /// The name that a type gets. Names that no user chose are numbered until one is free.
+    /// Assigns a type name. Generated names get a numeric suffix to make them unique.
     pub(super) fn name(
         &mut self,
         wanted: String,
@@ -41,7 +42,7 @@ impl Defined {
         Ok((name, Use::First))
     }
 
-    /// Whether the definition that a schema refers to says other parameters than the schema has.
+    /// Returns whether the schema's parameters differ from those of the referenced definition.
     pub(super) fn has_other_parameters(&self, schema: &Schema) -> bool {
         let first =
             schema.name().filter(|name| *name != logical::DECIMAL).and_then(|n| self.0.get(n));

@@ -1,8 +1,8 @@
-//! Avro's names, and the names that Confluent's mapping gives a meaning.
+//! Avro names and the names reserved by Confluent's mapping.
 
 use connect_api::{Schema, Type, logical};
 
-/// The name of records whose structs have none. The second one gets a `2` after it.
+/// Record name for unnamed structs. The second gets the suffix `2`.
 pub(super) const UNNAMED: &str = "io.confluent.connect.avro.ConnectDefault";
 /// The name of a pair in an array that stands for a map.
 pub(super) const MAP_ENTRY: &str = "io.confluent.connect.avro.MapEntry";
@@ -11,13 +11,13 @@ pub(super) const INTERNAL_TYPE: &str = "connect.internal.type";
 /// The name of a struct that stands for a union.
 pub(super) const UNION: &str = "io.confluent.connect.avro.Union";
 
-// Parameters of Connect's schemas. The name of a field or an enum follows those that end in a dot.
+// Connect schema parameters. Those ending in a dot are prefixes for a field or enum name.
 pub(super) const ENUM: &str = "io.confluent.connect.avro.Enum";
 pub(super) const ENUM_DOC: &str = "io.confluent.connect.avro.enum.doc.";
 pub(super) const ENUM_DEFAULT: &str = "io.confluent.connect.avro.enum.default.";
 pub(super) const RECORD_DOC: &str = "io.confluent.connect.avro.record.doc";
 pub(super) const FIELD_DOC: &str = "io.confluent.connect.avro.field.doc.";
-/// Says that the default is the field's, and not the type's.
+/// Marks a default as belonging to the field rather than the type.
 pub(super) const FIELD_DEFAULT: &str = "io.confluent.connect.avro.field.default";
 pub(super) const FIXED_SIZE: &str = "connect.fixed.size";
 
@@ -38,7 +38,7 @@ pub(super) fn logical_type(schema: &Schema) -> Option<&'static str> {
     LOGICAL_TYPES.iter().find(|(name, type_, _)| (*name, *type_) == own).map(|(.., avro)| *avro)
 }
 
-/// Whether a struct stands for a union, with a field for each member.
+/// Returns whether a struct represents a union, with one field per member.
 pub fn is_union(schema: &Schema) -> bool {
     schema.type_() == Type::Struct && schema.name() == Some(UNION)
 }

@@ -1,4 +1,5 @@
-//! From the text of a schema to its types. The registry has validated it; only what reading and writing rely on is checked.
+//! Parses Avro schemas. The registry has validated them, so this checks only what the codec relies
+//! on.
 
 use std::collections::HashMap;
 
@@ -88,7 +89,7 @@ impl Parser {
         let namespace = object.get("namespace").and_then(Json::as_str).unwrap_or(enclosing);
         let name = names::qualify(text(object, "name")?, namespace);
         self.visited.add_text(name.len())?;
-        // Known before its fields are read, which may refer to it.
+        // Register the type first, since its fields may refer to it.
         let id = self.add(Kind::Null, object);
         self.named.insert(name.clone(), id);
         let mut text_bytes = name.len();

@@ -1,4 +1,4 @@
-//! Values without a schema. Avro has them as a record with an optional field for each type, of which at most one is set.
+//! Schemaless values, encoded as a record with one optional field per type. At most one is set.
 
 use std::sync::LazyLock;
 

@@ -1,4 +1,5 @@
-//! Values that follow each other, as in a container file. Unlike in a record's payload, null is written and bytes have their length.
+//! Consecutive values, as in a container file. Unlike in record payloads, null is encoded and bytes
+//! are length-prefixed.
 
 use bytes::{Buf, Bytes};
 use connect_api::{Schema, SchemaAndValue};
@@ -12,12 +13,12 @@ use super::{Avro, interpret};
 use crate::format::{Definition, Encoder, Fit, Format, FormatError};
 use crate::limits::Visited;
 
-/// Reads one value after another.
+/// A decoder for consecutive values.
 #[derive(Debug)]
 pub struct SequenceDecoder(Option<Reading>);
 
 impl Avro {
-    /// The text of the Avro schema for values of `schema`, and a plan for writing them one after another.
+    /// Returns the Avro schema text for `schema` and an encoder for consecutive values.
     ///
     /// # Errors
     /// When Avro cannot express the schema.
@@ -33,7 +34,7 @@ impl Avro {
         Ok((definition.text, Box::new(walk.any(schema, types.root, false, 0)?)))
     }
 
-    /// A plan for reading values of the Avro schema `text` one after another.
+    /// Creates a decoder for consecutive values of the Avro schema `text`.
     ///
     /// # Errors
     /// When the schema is not valid, or Connect's data model cannot hold it.
@@ -51,7 +52,7 @@ impl Avro {
 }
 
 impl SequenceDecoder {
-    /// None for values without a schema.
+    /// Returns the schema, or `None` for schemaless values.
     pub fn schema(&self) -> Option<&Schema> {
         self.0.as_ref().map(|reading| &reading.schema)
     }

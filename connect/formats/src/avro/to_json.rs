@@ -1,4 +1,4 @@
-//! From Avro's binary encoding to the JSON one.
+//! Converts Avro's binary encoding to JSON.
 
 use connect_api::Value;
 
@@ -63,7 +63,7 @@ fn put_string(input: &mut Input<'_>, out: &mut Vec<u8>) -> Written {
     embedded::put(out, text)
 }
 
-/// Each byte is the character of that number.
+/// Writes each byte as one code point.
 fn put_latin1(bytes: &[u8], out: &mut Vec<u8>) -> Written {
     embedded::put(out, &bytes.iter().copied().map(char::from).collect::<String>())
 }

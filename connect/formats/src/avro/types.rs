@@ -1,10 +1,10 @@
-//! An Avro schema, with every attribute that its text had.
+//! A parsed Avro schema that retains all attributes.
 
 use serde_json::{Map, Value as Json};
 
 use super::names;
 
-/// The place of a type in [`Types`]. Types refer to each other by it, so they may form cycles.
+/// An index into [`Types`]. Referring to types by index allows cycles.
 pub(super) type Id = usize;
 
 #[derive(Debug, Default)]

@@ -1,4 +1,4 @@
-//! Each format as a plugin: its class, and the keys that it alone has.
+//! The plugin class and format-specific keys of each format.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use crate::format::Format;
 use crate::json::JsonSchema;
 use crate::protobuf::Protobuf;
 
-/// The converters, under the names of Confluent's classes.
+/// Returns the converters, under Confluent's class names.
 pub fn plugins() -> Vec<Plugin> {
     let plugin = |class, keys, format| Plugin::Converter(class, Arc::new(Offer { keys, format }));
     vec![

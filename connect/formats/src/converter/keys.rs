@@ -1,4 +1,4 @@
-//! The configuration keys that all formats have, and the keys of Confluent's converters that are refused.
+//! Configuration keys common to all formats, and unsupported Confluent keys.
 
 use connect_api::DataError;
 use connect_api::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Validator};
@@ -29,7 +29,7 @@ pub(super) const WAIT: &str = "retries.wait.ms";
 pub(super) const MAX_WAIT: &str = "retries.max.wait.ms";
 pub(super) const IGNORE_DEFAULT: &str = "ignore.default.for.nullables";
 
-/// The beginnings of keys that change what Confluent's converters do, each with the ending of the value that is ours.
+/// Prefixes of unsupported Confluent keys, each with the suffix of the only accepted value.
 const UNSUPPORTED: [(&str, Option<&str>); 25] = [
     ("schema.registry.ssl.", None),
     ("bearer.auth.", None),
@@ -103,7 +103,7 @@ pub(super) fn common() -> ConfigDef {
     let secret =
         |name, doc| ConfigKey::optional(name, ConfigType::Password).doc(Importance::Medium, doc);
     let keys = [
-        // No validator, whose message would repeat a password in a URL.
+        // No validator, because its message could leak a password in the URL.
         ConfigKey::required(URL, ConfigType::List)
             .doc(Importance::High, "The URLs of the registry's instances."),
         ConfigKey::with_default(CREDENTIALS_SOURCE, ConfigType::String, "URL")

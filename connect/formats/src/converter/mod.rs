@@ -1,7 +1,7 @@
-//! A format and a registry as a converter of Connect.
+//! A Connect converter built from a format and a registry.
 //!
-//! A conversion never waits. When it has no plan for a schema, it fails with a [`Need`]; the worker passes that to
-//! [`Converter::fetch`] and converts again.
+//! A conversion never waits. When it has no plan for a schema, it fails with a [`Need`]; the worker
+//! passes that to [`Converter::fetch`] and converts again.
 
 mod formats;
 mod keys;
@@ -26,10 +26,10 @@ use crate::format::Format;
 use crate::registry::{RegistryClient, RegistryError};
 use crate::wire::{self, SchemaId};
 
-/// How long a refusal is repeated without asking the registry again.
+/// How long a registry rejection is cached.
 const REFUSAL_LIFETIME: Duration = Duration::from_secs(1);
 
-/// What a conversion lacks.
+/// Registry data that a conversion needs.
 #[derive(Serialize, Deserialize)]
 enum Need {
     /// The schema that a record names.
@@ -51,13 +51,13 @@ struct RegistryConverter {
     role: Role,
     settings: Settings,
     registry: RegistryClient,
-    /// By topic. A schema that cannot be read stays here too, so that it is not fetched for each record.
+    /// Keyed by topic. Failures are cached too, to avoid a fetch per record.
     decoders: Mutex<Cache<SchemaId, reading::Planned>>,
     /// By topic.
     writers: Mutex<Cache<Option<Schema>, Arc<writing::Writer>>>,
-    /// By subject and the text of the values' own schema, from a fetch until the conversion that needed it.
+    /// Keyed by subject and schema text. Held from the fetch until the conversion is retried.
     targets: Mutex<Cache<String, writing::Target>>,
-    /// By the text of the [`Need`], with the time of the refusal.
+    /// Rejections and their times, keyed by the text of the [`Need`].
     refusals: Mutex<Cache<(), (Instant, DataError)>>,
 }
 
@@ -100,7 +100,7 @@ impl Converter for RegistryConverter {
         headers: &mut Vec<RawHeader>,
         value: &SchemaAndValue,
     ) -> Result<Option<Bytes>, DataError> {
-        // Readers would believe a header that came with the record, and take the prefix for data.
+        // Readers would trust a stale schema header and treat the prefix as data.
         headers.retain(|(name, _)| *name != wire::header_name(self.role));
         self.write(topic, value)
     }

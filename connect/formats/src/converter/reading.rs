@@ -1,4 +1,4 @@
-//! From a record's bytes to a value.
+//! Deserialization of records.
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use super::{Need, RegistryConverter, registry_failure};
 use crate::format::Decoder;
 use crate::wire::{self, SchemaId};
 
-/// How the records of a schema are read, or why they cannot be.
+/// The decoder for a schema, or the error from building it.
 pub(super) type Planned = Result<Arc<dyn Decoder>, DataError>;
 
 impl RegistryConverter {

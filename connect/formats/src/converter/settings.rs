@@ -1,4 +1,4 @@
-//! What the keys that all formats have mean.
+//! Settings common to all formats.
 
 use std::time::Duration;
 
@@ -10,12 +10,12 @@ use crate::format::Fit;
 use crate::registry::{Credentials, Endpoint, Patience, RegistryClient, TrustStore};
 use crate::subject::Strategy;
 
-/// Which schema values are written in.
+/// Selection of the writer schema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Choice {
-    /// Their own, which is registered if it is new.
+    /// The value's schema, registered if it is new.
     Register,
-    /// Their own, which somebody else has registered.
+    /// The value's schema, which must already be registered.
     LookUp,
     Id {
         id: i32,
@@ -50,7 +50,7 @@ impl Settings {
     }
 }
 
-/// The first key that applies counts, in Confluent's order.
+/// The first applicable key wins, in Confluent's order of precedence.
 fn choice(config: &Parsed) -> Choice {
     let fit = |key| if config.is_true(key) { Fit::Strict } else { Fit::Lenient };
     if config.is_true(keys::AUTO_REGISTER) {
@@ -113,7 +113,7 @@ fn trust_store(config: &Parsed, endpoints: &[Endpoint]) -> Result<TrustStore, Da
     Ok(store)
 }
 
-/// None when they are in the URLs, or nowhere.
+/// Returns `None` if credentials are absent or embedded in the URLs.
 fn credentials(config: &Parsed) -> Result<Option<Credentials>, DataError> {
     let (source, info) = (keys::CREDENTIALS_SOURCE, keys::USER_INFO);
     let given = |key| config.text(key).filter(|text| !text.is_empty());

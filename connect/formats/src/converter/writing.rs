@@ -1,4 +1,4 @@
-//! From a value to a record's bytes.
+//! Serialization of records.
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use super::{Need, RegistryConverter, registry_failure};
 use crate::format::{Definition, Encoder, Fit, FormatError};
 use crate::wire::{self, SchemaId};
 
-/// The most that is reserved for a record because the one before it was long.
+/// Cap on preallocation based on the previous record's size.
 const MAX_RESERVED_BYTES: usize = 4096;
 
 /// The registered schema that values are written in.
@@ -24,12 +24,12 @@ pub(super) struct Target {
     fit: Fit,
 }
 
-/// How the values of one schema are written to one topic.
+/// The writer for one schema and topic.
 #[derive(Debug)]
 pub(super) struct Writer {
     id: i32,
     encoder: Result<Box<dyn Encoder>, FormatError>,
-    /// When the registry is asked again for the latest version.
+    /// When to refresh the latest version from the registry.
     expires: Option<Instant>,
     last_length: AtomicUsize,
 }
@@ -69,7 +69,7 @@ impl RegistryConverter {
     fn known_writer(&self, topic: &str, schema: Option<&Schema>) -> Option<Arc<Writer>> {
         let mut writers = self.writers.lock();
         let (key, writer) = writers.get(topic, |key| key.as_ref() == schema)?;
-        // If the connector has built an equal schema anew, the next comparison is of pointers again.
+        // Store the new instance of an equal schema, so the next lookup matches by pointer.
         *key = schema.cloned();
         writer.expires.is_none_or(|time| Instant::now() < time).then(|| Arc::clone(writer))
     }

@@ -1,4 +1,5 @@
-//! From the keywords of a JSON Schema to the type, name, version, parameters and default of Connect's schema.
+//! Maps JSON Schema keywords to the type, name, version, parameters and default of a Connect
+//! schema.
 
 use connect_api::{SchemaBuilder, Type, Value};
 use serde_json::Value as Json;
@@ -9,11 +10,11 @@ use crate::format::{Decoder, FormatError};
 use crate::limits::Visited;
 use crate::model;
 
-/// What the place where a schema is used adds to it.
+/// Attributes contributed by a schema's use site.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Place {
     pub(super) optional: bool,
-    /// The schema lists several types, and its default is not that of each.
+    /// The schema lists several types, so its default does not apply to each.
     pub(super) no_default: bool,
     pub(super) version: Option<i32>,
 }

@@ -1,4 +1,4 @@
-//! A plan for reading, and how it is carried out.
+//! Read plans and their execution.
 
 use std::collections::HashMap;
 
@@ -11,13 +11,13 @@ use super::unions;
 use crate::format::{Decoder, FormatError};
 use crate::model;
 
-/// How the values of one schema are read.
+/// The read plan for one schema.
 #[derive(Debug)]
 pub(super) struct Reading {
     pub(super) schema: Schema,
     /// Null stays null although there is a default.
     pub(super) keeps_null: bool,
-    /// That of a decimal.
+    /// The scale of a decimal.
     scale: Option<i32>,
     pub(super) step: Step,
 }
@@ -83,7 +83,7 @@ impl Reading {
         }
     }
 
-    /// What stands for a value that is not there.
+    /// Returns the substitute for a missing value.
     fn absent(&self, payload: &Payload<'_>) -> Read<Option<Value>> {
         let Some(default) = self.schema.default_value() else {
             return Ok(self.schema.is_optional().then_some(Value::Null));

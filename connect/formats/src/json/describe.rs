@@ -1,4 +1,4 @@
-//! From Connect's schema to a JSON Schema.
+//! Converts a Connect schema to a JSON Schema.
 
 use connect_api::{Schema, Type, logical};
 use serde_json::{Map, Value as Json, json};
@@ -107,7 +107,7 @@ impl Describer<'_> {
     }
 }
 
-/// The properties of an object have no order, and the fields of a struct have.
+/// Records the field index, because object properties are unordered.
 fn indexed(mut described: Json, index: usize) -> Json {
     described["connect.index"] = json!(index);
     described

@@ -1,4 +1,4 @@
-//! A JSON Schema and those that it refers to, and where a `$ref` leads.
+//! JSON Schema documents and `$ref` resolution.
 
 use percent_encoding::percent_decode_str;
 use serde_json::Value as Json;
@@ -44,7 +44,7 @@ impl Documents {
         Part { document: &self.root, json: &self.root }
     }
 
-    /// What the `$ref` of a schema names, if it has one. Nothing is ever fetched from a URL.
+    /// Resolves the schema's `$ref`, if any. Never fetches a URL.
     pub(super) fn follow<'a>(&'a self, from: Part<'a>) -> Result<Option<Part<'a>>, FormatError> {
         let Some(reference) = from.json["$ref"].as_str() else { return Ok(None) };
         let (name, pointer) = reference.split_once('#').unwrap_or((reference, ""));

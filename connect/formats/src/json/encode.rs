@@ -1,4 +1,4 @@
-//! A plan for writing, and how it is carried out.
+//! Write plans and their execution.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -10,10 +10,10 @@ use crate::format::{Encoder, FormatError};
 use crate::limits::check_depth;
 use crate::model;
 
-/// How the values of one schema are written.
+/// The write plan for one schema.
 #[derive(Debug)]
 pub(super) struct Writing {
-    /// What null is written as: `null`, or a default.
+    /// The encoding of null: `null` or a default.
     null: Option<Vec<u8>>,
     step: Step,
 }

@@ -1,4 +1,4 @@
-//! Whether somebody else's schema holds all values of ours.
+//! Checks that an external schema accepts all values of a Connect schema.
 
 use connect_api::{Schema, Type, logical};
 
@@ -9,7 +9,7 @@ use crate::model;
 
 type Held = Result<(), FormatError>;
 
-/// Leaves out whether the value itself may be null: a null key or value has no payload.
+/// Ignores top-level nullability, since a null key or value has no payload.
 pub(super) fn holds(format: &JsonSchema, theirs: &Reading, ours: &Schema) -> Held {
     if is_union(ours) {
         return ours.fields().iter().try_for_each(|member| holds(format, theirs, &member.schema));
@@ -49,7 +49,7 @@ pub(super) fn holds(format: &JsonSchema, theirs: &Reading, ours: &Schema) -> Hel
     }
 }
 
-/// Null is written as `null`, which a property does not allow just because it may be missing.
+/// Null is written as `null`, which a non-required property does not necessarily allow.
 fn part_holds(format: &JsonSchema, theirs: &Reading, ours: &Schema) -> Held {
     let writes_null = ours.is_optional() && (format.keep_nulls || ours.default_value().is_none());
     if writes_null && !theirs.schema.is_optional() {

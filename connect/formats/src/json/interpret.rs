@@ -1,4 +1,4 @@
-//! From a JSON Schema to the shape of Connect's schema, and the plan for reading its values.
+//! Converts a JSON Schema to a Connect schema and a read plan.
 
 use std::collections::HashSet;
 
@@ -25,7 +25,7 @@ pub(super) fn interpret(
 pub(super) struct Interpreter<'a> {
     pub(super) format: &'a JsonSchema,
     pub(super) documents: &'a Documents,
-    /// The schemas that enclose the one in hand.
+    /// The schemas enclosing the current one.
     pub(super) path: Vec<&'a Json>,
     pub(super) visited: Visited,
 }
@@ -88,7 +88,7 @@ impl<'a> Interpreter<'a> {
                 let item = inner(&json["items"])?;
                 (SchemaBuilder::array(item.schema.clone()), Step::Array(item.into()))
             }
-            // As a struct, an object that only has a type for any property would lose them all.
+            // An object with only additional properties would lose them all as a struct.
             Some("object")
                 if is_map
                     || (json["additionalProperties"].is_object()

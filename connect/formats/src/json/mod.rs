@@ -1,12 +1,13 @@
-//! JSON with a JSON Schema, with the mapping of schemas that Confluent's converter has.
+//! JSON Schema format, using the schema mapping of Confluent's converter.
 //!
 //! | from | to | file |
 //! |---|---|---|
 //! | Connect's schema | text | `describe` |
-//! | Connect's schema | a plan for writing | `encode`; `holds` compares it with somebody else's schema |
+//! | Connect's schema | a plan for writing | `encode`; `holds` checks it against an external schema |
 //! | text | Connect's schema and a plan for reading | `documents`, `interpret`, `objects`, `annotate`, `decode`, `unions`, `primitives`, `text` |
 //!
-//! A schema gives values their types. Its other conditions, such as `minimum` or `pattern`, are checked by `validator` alone, which no converter uses.
+//! A schema gives values their types. Its other conditions, such as `minimum` or `pattern`, are
+//! checked by `validator` alone, which no converter uses.
 
 mod annotate;
 mod decode;
@@ -26,14 +27,14 @@ use connect_api::{Schema, Type};
 pub(crate) use self::validator::Validator;
 use crate::format::{Decoder, Definition, Encoder, Fit, Format, FormatError};
 
-/// The beginning of the names and parameters that this mapping makes up.
+/// Prefix of generated names and parameters.
 const NAMESPACE: &str = "io.confluent.connect.json";
 /// The name of a struct that stands for a union.
 const UNION: &str = "io.confluent.connect.json.OneOf";
 /// The parameter of a string that stands for an enum.
 const ENUM: &str = "io.confluent.connect.json.Enum";
 
-/// The format, and how it maps schemas. The defaults are Confluent's.
+/// The JSON Schema format and its mapping options. Defaults match Confluent's.
 #[derive(Clone, Copy, Debug)]
 pub struct JsonSchema {
     /// Decimals are written as numbers instead of Base64.

@@ -1,4 +1,4 @@
-//! From the properties of an object to the fields of a struct.
+//! Maps object properties to struct fields.
 
 use std::collections::{HashMap, HashSet};
 
@@ -39,7 +39,7 @@ impl<'a> Interpreter<'a> {
         Ok((builder, Step::Struct { fields, places, required: all_required, closed }))
     }
 
-    /// Refuses members of `oneOf` and `anyOf` that declare data which a struct of the `known` names would lose.
+    /// Rejects `oneOf` and `anyOf` members that declare data outside the `known` fields.
     pub(super) fn check_members(
         &mut self,
         part: Part<'a>,
@@ -63,7 +63,7 @@ impl<'a> Interpreter<'a> {
         members.try_for_each(|member| self.check_members(member, known, true, depth + 1))
     }
 
-    /// Its own, and those of `allOf`.
+    /// Returns the schema's properties, including those from `allOf`.
     pub(super) fn properties(&mut self, part: Part<'a>, depth: usize) -> Read<Vec<Property<'a>>> {
         let required = part.list("required");
         let required: HashSet<_> = required.iter().map(|r| r.json.as_str()).collect();

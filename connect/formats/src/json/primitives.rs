@@ -1,4 +1,4 @@
-//! Numbers, strings and bytes from their JSON.
+//! Parses numbers, strings and bytes from JSON.
 
 use std::borrow::Cow;
 
@@ -13,7 +13,7 @@ use crate::format::FormatError;
 use crate::limits::Allowance;
 use crate::model;
 
-/// Up to here, a float of 64 bits is exact for every integer.
+/// An `f64` represents all integers up to this value exactly.
 const MAX_EXACT_INTEGER: f64 = (1u64 << 53) as f64;
 
 /// The bytes that every [`Text`] of a record is a part of.

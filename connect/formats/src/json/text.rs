@@ -1,4 +1,5 @@
-//! JSON that is read a level at a time. Its parts stay text, so numbers keep their digits and strings are not copied.
+//! JSON that is read a level at a time. Its parts stay text, so numbers keep their digits and
+//! strings are not copied.
 
 use std::borrow::Cow;
 
@@ -28,7 +29,7 @@ impl<'a> Text<'a> {
         self.0 == "null"
     }
 
-    /// What kind of value it is, for messages too.
+    /// Returns the JSON type name, also used in error messages.
     pub(super) fn kind(self) -> &'static str {
         match self.0.as_bytes().first() {
             Some(b'{') => OBJECT,

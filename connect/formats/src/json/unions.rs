@@ -1,4 +1,4 @@
-//! Which member of a union a value belongs to. JSON does not say it.
+//! Infers the union member of an untagged JSON value.
 
 use std::cmp::Reverse;
 
@@ -10,20 +10,20 @@ use super::primitives::Payload;
 use super::text::{ARRAY, OBJECT, Text};
 use crate::format::FormatError;
 
-/// Going through this many bytes again counts as one value, which bounds the time for unions in unions.
+/// Rescanning this many bytes counts as one value, which bounds the time for nested unions.
 const BYTES_PER_VALUE: usize = 64;
 
-/// How well a value fits a member, as far as its first level says. The better comes last.
+/// Quality of a shallow match between a value and a member, best last.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Score {
-    /// A struct that has only so many of the object's keys.
+    /// A struct that covers only this many of the object's keys.
     Keys(usize),
     /// A map, which holds any key, or bytes: any string may happen to be Base64.
     Possible,
     Exact,
 }
 
-/// The place of the best member that can read the value, and what it reads.
+/// Returns the index of the best member that can decode the value, and the result.
 pub(super) fn read(
     members: &[Reading],
     text: Text<'_>,
@@ -41,7 +41,7 @@ pub(super) fn read(
     Err(first_error.unwrap_or_else(none))
 }
 
-/// The scores and places of the members that may fit, the best first.
+/// Returns the scores and indexes of candidate members, best first.
 fn ranked(members: &[Reading], text: Text<'_>, payload: &Payload<'_>) -> Read<Vec<(Score, usize)>> {
     payload.allowance.take_sparse(members.len())?;
     let mut ranked = Vec::new();

@@ -110,7 +110,7 @@ pub(super) fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
     out.extend_from_slice(bytes);
 }
 
-/// What `put` writes, after its length.
+/// Writes the output of `put` with a length prefix.
 pub(super) fn put_sized(
     out: &mut Vec<u8>,
     put: impl FnOnce(&mut Vec<u8>) -> Result<(), FormatError>,

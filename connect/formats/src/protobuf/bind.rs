@@ -1,4 +1,4 @@
-//! From Connect's schema and the message that its values are written as, to the plan for writing them.
+//! Builds a write plan from a Connect schema and a target message.
 
 use std::collections::HashSet;
 
@@ -152,7 +152,7 @@ impl Binder<'_> {
             (Some(ours), Some(theirs)) if ours.message() == theirs.message() => {
                 Ok(Step::Logical(ours))
             }
-            // Its bytes alone would be another number.
+            // Dropping the scale would change the value.
             (Some(Logical::Decimal(_)), _) => Err(unfit(schema)),
             _ => self.step(schema, &field.kind(), depth),
         }

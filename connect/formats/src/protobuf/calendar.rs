@@ -1,4 +1,4 @@
-//! Between days since 1970 and year, month and day.
+//! Converts between epoch days and calendar dates.
 //!
 //! Years are counted from March here, which puts the leap day last.
 

@@ -1,4 +1,4 @@
-//! From the text of a schema and its imports to descriptors. No file is opened.
+//! Compiles a schema and its imports to descriptors, without file access.
 
 use protox::Compiler;
 use protox::file::{File, FileResolver, GoogleFileResolver};
@@ -7,12 +7,12 @@ use protox::prost_reflect::{FieldDescriptor, FileDescriptor, MapKey};
 use crate::format::{Definition, FormatError};
 use crate::limits::check_depth;
 
-/// The name of the schema's own file, which no import has.
+/// File name of the root schema, distinct from any import.
 const OWN: &str = "(schema)";
 
 pub(super) const META: &str = "confluent/meta.proto";
 
-/// Files that serializers import without registering them, beside those in `google/protobuf/`.
+/// Files that serializers import without registering, in addition to `google/protobuf/`.
 const KNOWN: [(&str, &str); 4] = [
     (
         META,
@@ -62,17 +62,17 @@ pub(super) fn compile(definition: &Definition) -> Result<FileDescriptor, FormatE
     compiler.descriptor_pool().get_file_by_name(OWN).ok_or_else(|| invalid("it is empty".into()))
 }
 
-/// The parser recurses for each bracket, without a limit of its own.
+/// Limits bracket nesting, because the parser's recursion is unbounded.
 fn check_nesting(text: &str) -> Result<(), FormatError> {
     let (mut letters, mut open, mut dots) = (text.bytes().peekable(), Vec::new(), 0);
     while let Some(letter) = letters.next() {
         match letter {
             b'{' | b'[' | b'<' => open.push(letter),
-            // In an option's value the parser passes over a bracket that closes nothing.
+            // The parser skips unmatched closing brackets in option values.
             b'}' | b']' | b'>' => {
                 open.pop_if(|last| matches!(&[*last, letter], b"{}" | b"[]" | b"<>"));
             }
-            // The option `(a).b.c` is a message inside a message. No name goes on after these signs.
+            // The option `(a).b.c` denotes nested messages. The symbols below end a name.
             b'.' => dots += 1,
             b';' | b'=' | b',' | b':' => dots = 0,
             b'"' | b'\'' => {
@@ -86,13 +86,14 @@ fn check_nesting(text: &str) -> Result<(), FormatError> {
             b'/' | b'#' => _ = letters.find(|c| *c == b'\n'),
             _ => {}
         }
-        // Its frames are large, so it gets half the levels.
+        // The parser's stack frames are large, so allow half the depth.
         check_depth(2 * open.len().max(dots))?;
     }
     Ok(())
 }
 
-/// A parameter in the option `confluent.field_meta`, where a field keeps what Protobuf cannot say.
+/// Returns a parameter of `confluent.field_meta`, which holds metadata that Protobuf cannot
+/// express.
 pub(super) fn meta(field: &FieldDescriptor, name: &str) -> Option<String> {
     let options = field.options();
     let (_, meta) =

@@ -1,4 +1,4 @@
-//! A plan for reading, and how it is carried out.
+//! Read plans and their execution.
 
 use std::collections::HashMap;
 
@@ -14,7 +14,7 @@ use crate::format::FormatError;
 use crate::limits::Allowance;
 use crate::model;
 
-/// How one value is read, and the schema that it gets.
+/// The read plan and resulting schema for one value.
 #[derive(Debug)]
 pub(super) struct Reading {
     pub(super) schema: Schema,
@@ -35,21 +35,21 @@ pub(super) enum Step {
 pub(super) struct Message {
     /// One for each field of the struct, with its name.
     pub(super) slots: Vec<(String, Slot)>,
-    /// The number of each of the message's fields, its slot, and its place in a `oneof`; sorted.
+    /// Sorted tuples of field number, slot and `oneof` index.
     pub(super) numbers: Vec<(u64, usize, usize)>,
 }
 
 #[derive(Debug)]
 pub(super) enum Slot {
-    /// With the value that it has when it is not on the wire.
+    /// A singular field and its value when absent.
     One(Reading, Value),
-    /// With the wire type of its items, which may come packed.
+    /// A repeated field and the wire type of its items, which may be packed.
     List(Reading, WireType),
     Map(Message),
     Oneof(Schema, Vec<Reading>),
 }
 
-/// What a message has had for a slot so far.
+/// Data decoded for a slot so far.
 #[derive(Clone)]
 enum Seen {
     Nothing,

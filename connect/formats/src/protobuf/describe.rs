@@ -1,4 +1,4 @@
-//! From Connect's schema to the text of a Protobuf schema.
+//! Converts a Connect schema to Protobuf schema text.
 
 use std::collections::BTreeSet;
 
@@ -35,7 +35,7 @@ pub(super) fn describe(format: &Protobuf, schema: &Schema) -> Described {
 struct Describer<'a> {
     format: &'a Protobuf,
     imports: BTreeSet<&'static str>,
-    /// How many names were made up.
+    /// Number of generated names.
     unnamed: usize,
     visited: Visited,
 }
@@ -90,7 +90,7 @@ impl Describer<'_> {
         Ok(format!("{label}{type_} {name} = {number}{options};\n"))
     }
 
-    /// The name of a type, which is imported or defined in `body` if it is no scalar.
+    /// Returns a type's name. Non-scalar types are imported or defined in `body`.
     fn type_(
         &mut self,
         schema: &Schema,

@@ -1,4 +1,4 @@
-//! A plan for writing, and how it is carried out.
+//! Write plans and their execution.
 
 use std::collections::HashMap;
 
@@ -10,14 +10,14 @@ use super::logical::Logical;
 use crate::format::{Encoder, FormatError};
 use crate::{model, varint};
 
-/// A message after the indexes that say which it is.
+/// A message prefixed by its message indexes.
 #[derive(Debug)]
 pub(super) struct Payload {
     pub(super) indexes: Vec<u8>,
     pub(super) step: Step,
 }
 
-/// How one value is written.
+/// The write plan for one value.
 #[derive(Debug)]
 pub(super) enum Step {
     Scalar(Kind),
@@ -31,7 +31,7 @@ pub(super) enum Step {
 #[derive(Debug)]
 pub(super) struct Source {
     pub(super) index: usize,
-    /// What is written in place of null.
+    /// Replacement for null.
     pub(super) default: Option<Value>,
     pub(super) field: Field,
 }
@@ -71,7 +71,7 @@ impl Step {
         }
     }
 
-    /// Leaves out the length of a message.
+    /// Writes a value, omitting a message's length prefix.
     fn put_bare(&self, value: &Value, out: &mut Vec<u8>) -> Written {
         match (self, value) {
             (Step::Scalar(kind), _) => put_scalar(kind, value, out),

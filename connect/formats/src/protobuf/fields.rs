@@ -1,4 +1,4 @@
-//! From the descriptor of a field to Connect's schema, and the plan for reading it.
+//! Converts a field descriptor to a Connect schema and a read plan.
 
 use connect_api::{Schema, SchemaBuilder, Value};
 use protox::prost_reflect::{FieldDescriptor, Kind};
@@ -35,7 +35,7 @@ impl Interpreter<'_> {
         Ok((schema, Slot::One(reading, absent)))
     }
 
-    /// One value of a field, however many it has.
+    /// Interprets a single value of a field, regardless of cardinality.
     pub(super) fn value(&mut self, field: &FieldDescriptor) -> Read<(SchemaBuilder, Step)> {
         self.visited.enter(self.path.len())?;
         self.visited.add_text(field.name().len())?;

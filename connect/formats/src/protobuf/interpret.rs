@@ -1,4 +1,4 @@
-//! From the descriptor of a message to Connect's schema, and the plan for reading its values.
+//! Converts a message descriptor to a Connect schema and a read plan.
 
 use connect_api::{Schema, SchemaBuilder};
 use protox::prost_reflect::{FieldDescriptor, MessageDescriptor, OneofDescriptor};
@@ -26,7 +26,7 @@ pub(super) fn interpret(
 
 pub(super) struct Interpreter<'a> {
     pub(super) format: &'a Protobuf,
-    /// The messages that enclose the field in hand.
+    /// The messages enclosing the current field.
     pub(super) path: Vec<MessageDescriptor>,
     pub(super) visited: Visited,
 }

@@ -46,13 +46,13 @@ pub(super) fn enumeration(format: &Protobuf, values: &EnumDescriptor) -> (Schema
     for value in &values.enum_descriptor_proto().value {
         let parameter = format!("{}.{}", names::ENUM, value.name());
         builder = builder.parameter(parameter, value.number().to_string());
-        // Of several names for a number, the first counts.
+        // The first alias of a number wins.
         symbols.entry(value.number()).or_insert_with(|| Str::copy(value.name()));
     }
     (builder, if format.int_enums { Step::Scalar(Kind::Int32) } else { Step::Enum(symbols) })
 }
 
-/// The value that is not written: 0, false, nothing, or the first of an enum.
+/// Returns the implicit default: 0, false, empty, or the first enum value.
 pub(super) fn zero(reading: &Reading, kind: &Kind) -> Value {
     let raw = match kind.wire_type() {
         WireType::LengthDelimited => Raw::Bytes(Bytes::new()),

@@ -16,7 +16,7 @@ const NANOS_PER_MS: i64 = 1_000_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Logical {
-    /// With its scale.
+    /// A decimal with the given scale.
     Decimal(i32),
     Date,
     Time,
@@ -79,7 +79,7 @@ impl Logical {
             (Logical::Decimal(scale), Value::Bytes(unscaled), _) => {
                 varint::put(out, binary::key(1, WireType::LengthDelimited));
                 binary::put_bytes(out, unscaled);
-                // A precision of 0 says that nothing is to be rounded.
+                // Precision 0 disables rounding.
                 [0, 0, scale.into(), 0]
             }
             (Logical::Date, _, Some(days)) => {
@@ -132,7 +132,7 @@ impl Logical {
     }
 }
 
-/// Each of Protobuf's decimals has a scale of its own, and Connect's have that of their schema.
+/// Converts from Protobuf's per-value scale to the Connect schema's scale.
 fn rescale(
     unscaled: Bytes,
     from: i64,

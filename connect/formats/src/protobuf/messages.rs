@@ -1,7 +1,7 @@
-//! Which message of a file a payload is.
+//! Message indexes, which identify a payload's message type.
 //!
-//! A payload begins with a count and so many indexes: of a message in the file, of one in that message, and so on.
-//! The count 0 stands for the first message.
+//! A payload starts with a count and that many indexes, forming a path through the file's nested
+//! messages. A count of 0 means the first message.
 
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
@@ -18,10 +18,10 @@ use crate::format::{Decoder, FormatError};
 use crate::limits::{Allowance, check_depth};
 use crate::varint;
 
-/// How many plans are kept for the messages of one file.
+/// Maximum number of cached plans per file.
 const MAX_PLANS: usize = 256;
 
-/// The message that has a schema's name, or else the first one; and the bytes that say so.
+/// Returns the message named like the schema, or else the first, and its encoded indexes.
 pub(super) fn choose(
     file: &FileDescriptor,
     schema: &Schema,
@@ -45,7 +45,7 @@ pub(super) fn choose(
     Ok((bytes, message.clone()))
 }
 
-/// The pairs of maps are not in the text, and so have no index.
+/// Excludes map entry types, which are synthetic and have no index.
 fn nested(message: &MessageDescriptor) -> impl Iterator<Item = MessageDescriptor> {
     message.child_messages().filter(|one| !one.is_map_entry())
 }
@@ -61,7 +61,7 @@ pub(super) fn take_path(rest: &mut &[u8]) -> Result<Vec<usize>, FormatError> {
     (0..count).map(|_| index()).collect()
 }
 
-/// The message that they name.
+/// Returns the message at an index path.
 pub(super) fn at(file: &FileDescriptor, path: &[usize]) -> Result<MessageDescriptor, FormatError> {
     let top = file.messages().nth(path.first().copied().unwrap_or(0));
     let message = path.iter().skip(1).fold(top, |outer, at| nested(&outer?).nth(*at));
@@ -70,7 +70,8 @@ pub(super) fn at(file: &FileDescriptor, path: &[usize]) -> Result<MessageDescrip
 
 type Plan = Result<Reading, FormatError>;
 
-/// Reads any message of a file. Each is planned when it first comes, so that one that cannot be read harms no other.
+/// A decoder for any message of a file. Plans are built lazily, so an unsupported message does not
+/// affect the others.
 #[derive(Debug)]
 pub(super) struct Messages {
     format: Protobuf,

@@ -1,4 +1,4 @@
-//! Protobuf, with the mapping of schemas that Confluent's converter has.
+//! Protobuf format, using the schema mapping of Confluent's converter.
 //!
 //! | from | to | file |
 //! |---|---|---|
@@ -8,7 +8,7 @@
 //! | a descriptor | Connect's schema and a plan for reading | `interpret`, `fields`, `leaves`, `decode` |
 //! | JSON | a payload, and back | `json_mapping` |
 //!
-//! A schema is a file of several messages, so a payload begins by saying which one it is (`messages`).
+//! A schema may define several messages, so each payload starts with message indexes (`messages`).
 
 mod binary;
 mod bind;
@@ -34,16 +34,17 @@ pub use self::names::is_union;
 use crate::format::{Decoder, Definition, Encoder, Fit, Format, FormatError};
 use crate::model;
 
-/// The format, and how it maps schemas. The defaults are Confluent's.
+/// The Protobuf format and its schema mapping options. Defaults match Confluent's.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Protobuf {
     /// The names of messages and enums keep their packages.
     pub full_names: bool,
-    /// Characters that Protobuf does not allow in names are replaced instead of refused.
+    /// Replaces invalid characters in names instead of rejecting them.
     pub scrub_names: bool,
     /// Enums are read as numbers instead of strings.
     pub int_enums: bool,
-    /// Optional fields have the label `optional`. Without this or `wrappers`, null is read back as zero.
+    /// Optional fields have the label `optional`. Without this or `wrappers`, null is read back as
+    /// zero.
     pub optional_labels: bool,
     /// Optional fields are wrappers such as `google.protobuf.Int32Value`.
     pub wrappers: bool,

@@ -9,18 +9,18 @@ use super::{names, scalars};
 use crate::format::FormatError;
 use crate::{identifier, model};
 
-/// What is between the braces of a message.
+/// A message body.
 #[derive(Default)]
 pub(super) struct Body {
     pub(super) fields: String,
     /// The name, the schema and the text of each type that it defines.
     types: Vec<(String, Schema, String)>,
-    /// How many fields had no number of their own.
+    /// Number of automatically numbered fields.
     numbered: u32,
 }
 
 impl Body {
-    /// The number that a field has from an earlier life in Protobuf, or else the next one.
+    /// Returns the field's original Protobuf number, or assigns the next one.
     pub(super) fn number(&mut self, schema: &Schema) -> Result<u32, FormatError> {
         let Some(stated) = schema.parameters().get(names::TAG) else {
             self.numbered += 1;
@@ -35,7 +35,7 @@ impl Body {
         schema: &Schema,
         text: String,
     ) -> Result<(), FormatError> {
-        // The texts of equal structs differ in the names that were made up inside them.
+        // The texts of equal structs can differ in generated names.
         let same =
             |first: &Schema| first.type_() == Type::Struct && first.fields() == schema.fields();
         match self.types.iter().find(|(known, ..)| known == name) {
@@ -88,7 +88,7 @@ pub(super) fn enumeration(name: &str, schema: &Schema) -> Result<String, FormatE
     Ok(block("enum", name, &option.into_iter().chain(values).collect::<String>()))
 }
 
-/// The options of a field that keep what Protobuf cannot say; empty if there is nothing.
+/// Returns the field options for metadata that Protobuf cannot express. May be empty.
 pub(super) fn options(schema: &Schema) -> String {
     let mut parameters = Vec::new();
     if let Some(Logical::Decimal(scale)) = Logical::of_schema(schema) {

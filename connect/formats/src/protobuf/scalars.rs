@@ -5,7 +5,7 @@ use protox::prost_reflect::{Kind, MessageDescriptor};
 
 use super::names;
 
-/// Each with its name and Connect's type. The first for a type is the one that it is written as.
+/// Scalars with their names and Connect types. The first entry for a type is used for writing.
 static SCALARS: [(Kind, &str, Type); 15] = [
     (Kind::Double, "double", Type::Float64),
     (Kind::Float, "float", Type::Float32),
@@ -37,7 +37,7 @@ pub(super) const WRAPPERS: [(&str, &str); 9] = [
     ("BytesValue", "bytes"),
 ];
 
-/// Connect's type for a scalar, and the scalar's name unless that type is written as it anyway.
+/// Returns a scalar's Connect type, and its name unless it is the default for that type.
 pub(super) fn connect_type(kind: &Kind) -> Option<(Type, Option<&'static str>)> {
     let (_, name, type_) = SCALARS.iter().find(|(known, ..)| known == kind)?;
     let usual = SCALARS.iter().find(|(.., other)| other == type_)?;
@@ -74,7 +74,8 @@ pub(super) fn wrapped(message: &MessageDescriptor) -> Option<Kind> {
     SCALARS.iter().find(|(_, name, _)| name == scalar).map(|(kind, ..)| kind.clone())
 }
 
-/// Whether the values of a type can be written as a scalar. Those out of its range are refused one by one.
+/// Returns whether a type can be written as this scalar. Out-of-range values are rejected
+/// individually.
 pub(super) fn holds(kind: &Kind, own: Type) -> bool {
     use Type::{Float32, Float64, Int8, Int16, Int32, Int64};
     connect_type(kind).is_some_and(|(theirs, _)| {

@@ -1,4 +1,4 @@
-//! The questions that readers and writers ask a registry.
+//! Registry requests used by serializers and deserializers.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
@@ -9,19 +9,19 @@ use super::{Endpoint, Patience, RegistryError, TrustStore};
 use crate::format::Definition;
 use crate::wire::SchemaId;
 
-/// How many schemas one may refer to, directly or not.
+/// Maximum number of direct and transitive references of a schema.
 pub const MAX_REFERENCES: usize = 100;
 
-/// As the language of a client: it reads schemas of all languages, and registers none.
+/// Schema type of a client that reads all types and registers none.
 pub const ANY_TYPE: &str = "*";
 
-/// A schema from a registry, with all that it refers to.
+/// A registered schema with its references resolved.
 #[derive(Clone, Debug)]
 pub struct Registered {
     pub definition: Definition,
-    /// Its language, such as `AVRO`.
+    /// The schema type, such as `AVRO`.
     pub schema_type: String,
-    /// Its version, if it was asked for by its subject.
+    /// The version, if the schema was fetched by subject.
     pub version: Option<i32>,
     references: Vec<Reference>,
 }
@@ -54,7 +54,7 @@ struct Versioned {
     version: i32,
 }
 
-/// A client for the schemas of one language. Every method fails with a [`RegistryError`].
+/// A registry client for one schema type. Methods fail with [`RegistryError`].
 #[derive(Debug)]
 pub struct RegistryClient {
     transport: Transport,
@@ -62,7 +62,8 @@ pub struct RegistryClient {
 }
 
 impl RegistryClient {
-    /// `endpoints` are instances of one registry; there has to be one. Nothing is asked yet.
+    /// Creates a client without connecting. `endpoints` lists at least one instance of the same
+    /// registry.
     pub fn new(
         endpoints: Vec<Endpoint>,
         trust: TrustStore,
@@ -72,7 +73,7 @@ impl RegistryClient {
         Ok(RegistryClient { transport: Transport::new(endpoints, trust, patience)?, schema_type })
     }
 
-    /// The id of a schema, which becomes the subject's next version unless the subject has it.
+    /// Registers a schema under the subject unless it is already there, and returns its ID.
     pub async fn register(
         &self,
         subject: &str,
@@ -82,7 +83,7 @@ impl RegistryClient {
         self.id(format!("{}/versions?normalize={normalize}", subject_path(subject)?), text).await
     }
 
-    /// The id of a schema that the subject has.
+    /// Returns the ID of a schema registered under the subject.
     pub async fn look_up(
         &self,
         subject: &str,
@@ -92,12 +93,12 @@ impl RegistryClient {
         self.id(format!("{}?normalize={normalize}", subject_path(subject)?), text).await
     }
 
-    /// The subject's last version, and its id.
+    /// Returns the subject's latest version and its ID.
     pub async fn latest(&self, subject: &str) -> Result<(i32, Registered), RegistryError> {
         self.of_subject(subject, None).await
     }
 
-    /// This version of the subject or its last one, and its id.
+    /// Returns the given or latest version of the subject, and its ID.
     pub async fn of_subject(
         &self,
         subject: &str,
@@ -118,8 +119,8 @@ impl RegistryClient {
         self.complete(self.transport.ask(&path, None).await?).await
     }
 
-    /// Which version of a subject a schema is. None when the subject does not have it or may not be read,
-    /// as with records that were copied from another topic.
+    /// Returns a schema's version in a subject. Returns `None` if it is absent or access is denied,
+    /// as for records copied from another topic.
     pub async fn version(
         &self,
         subject: &str,
@@ -148,7 +149,7 @@ impl RegistryClient {
                 self.schema_type
             )));
         }
-        // A rule may say that a field is encrypted, so to ignore it would be worse than to fail.
+        // A rule may require field encryption, so fail rather than ignore it.
         let mut rules = stored.rule_set.iter().flat_map(|set| set.values());
         if rules.any(|rules| rules.as_array().is_some_and(|rules| !rules.is_empty())) {
             let why = "the schema has a rule set, and rules are not supported";

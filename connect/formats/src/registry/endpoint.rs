@@ -1,4 +1,4 @@
-//! Where a registry is, and who asks it.
+//! Registry addresses and credentials.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -9,7 +9,7 @@ use super::RegistryError;
 
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
 
-/// A user and a password, or a token. `Debug` shows nothing of them.
+/// A username and password, or a token. Redacted in `Debug` output.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Credentials {
     /// The value of the header `Authorization`.
@@ -17,13 +17,13 @@ pub struct Credentials {
 }
 
 impl Credentials {
-    /// From `user:password`.
+    /// Parses `user:password`.
     pub fn parse(user_info: &str) -> Option<Credentials> {
         let (user, password) = user_info.split_once(':')?;
         Some(Credentials::basic(user, password))
     }
 
-    /// From the value of a header `Authorization`, which is passed on as it is.
+    /// Wraps an `Authorization` header value, which is forwarded unchanged.
     pub fn of_header(header: &str) -> Credentials {
         Credentials { header: header.to_owned() }
     }
@@ -43,16 +43,16 @@ impl std::fmt::Debug for Credentials {
 /// One instance of a registry.
 #[derive(Clone, Debug)]
 pub struct Endpoint {
-    /// Without credentials, so that messages can show it, and without a slash at the end.
+    /// The URL without credentials or a trailing slash. Safe to log.
     pub(super) url: String,
     pub(super) credentials: Option<Credentials>,
 }
 
 impl Endpoint {
-    /// From a URL, which may hold a user and a password.
+    /// Parses a URL, which may include a username and password.
     ///
     /// # Errors
-    /// When it is no `http` or `https` URL. The error does not repeat it.
+    /// If `text` is not an `http` or `https` URL. The error does not include it.
     pub fn parse(text: &str) -> Result<Endpoint, RegistryError> {
         let malformed = || {
             let form = "a URL must look like http://host:8081 or https://host, \
@@ -82,21 +82,21 @@ impl Endpoint {
         self.credentials.is_some()
     }
 
-    /// The same host and port with TLS.
+    /// Switches to TLS on the same host and port.
     #[must_use]
     pub fn with_tls(self) -> Endpoint {
         let Some(url) = super::upgrade::with_tls(&self.url) else { return self };
         Endpoint { url: url.as_str().trim_end_matches('/').to_owned(), ..self }
     }
 
-    /// The same instance with other credentials than its URL had.
+    /// Overrides the credentials from the URL.
     #[must_use]
     pub fn with_credentials(self, credentials: Credentials) -> Endpoint {
         Endpoint { credentials: Some(credentials), ..self }
     }
 }
 
-/// The path of a subject, whatever characters its name has.
+/// Returns the percent-encoded path of a subject.
 pub(super) fn subject_path(subject: &str) -> Result<String, RegistryError> {
     // These would lead to another path, however they are encoded.
     if matches!(subject, "" | "." | "..") {
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_url_is_not_repeated() {
+    fn error_omits_invalid_url() {
         for url in ["me:cret@a", "http://me:1/cret@a", "http://me:1#cret@a", "ftp://me:cret@a"] {
             assert!(!Endpoint::parse(url).unwrap_err().to_string().contains("cret"), "{url}");
         }

@@ -1,4 +1,5 @@
-//! One HTTP exchange with one instance. It follows no redirect and uses no proxy, so credentials go to the configured addresses only.
+//! One HTTP exchange with one instance. It follows no redirect and uses no proxy, so credentials go
+//! to the configured addresses only.
 
 use std::error::Error;
 use std::time::Duration;
@@ -16,7 +17,7 @@ use serde_json::Value as Json;
 use super::upgrade::Upgraded;
 use super::{Credentials, Endpoint, Patience, RegistryError, TrustStore};
 
-/// The longest answer that is read.
+/// Maximum response size.
 pub const MAX_ANSWER_BYTES: usize = 16 << 20;
 
 pub(super) const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
@@ -26,7 +27,7 @@ pub(super) type Exchanged = Result<(StatusCode, Bytes), Box<dyn Error + Send + S
 #[derive(Debug)]
 pub(super) struct Http {
     client: Client<HttpsConnector<HttpConnector>, String>,
-    /// For the connection and the whole answer.
+    /// Timeout for connecting and reading the whole response.
     timeout: Duration,
     upgraded: Upgraded,
 }
@@ -89,7 +90,7 @@ fn request(
     request.header(ACCEPT, MEDIA_TYPE).body(body.map(Json::to_string).unwrap_or_default())
 }
 
-/// The innermost error says what happened; the others say that a request failed.
+/// Returns the root cause, since outer errors only report a failed request.
 fn cause(error: &(dyn Error + 'static)) -> String {
     error.source().map_or_else(|| error.to_string(), cause)
 }

@@ -1,4 +1,4 @@
-//! A client of a schema registry's REST API. It keeps no answers: its users keep what they compile from them.
+//! A client for the schema registry REST API. Caching is left to callers.
 
 mod client;
 mod endpoint;
@@ -13,26 +13,27 @@ pub use http::MAX_ANSWER_BYTES;
 pub use transport::Patience;
 pub use trust::{TrustStore, TrustStoreError};
 
-/// Why a registry gave no schema or id.
+/// An error from a registry request.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RegistryError {
-    /// No instance answered as a registry does, or each said that it cannot now.
+    /// Every instance was unavailable or sent an invalid response.
     #[error("the schema registry at {url} is not available: {why}")]
     Unavailable { url: String, why: String },
     #[error("the schema registry answered with status {status}: {message}")]
     Refused { status: u16, message: String },
-    /// The question cannot be asked, or the answer cannot be used.
+    /// The request is invalid or the response is unusable.
     #[error("{0}")]
     Unusable(String),
 }
 
 impl RegistryError {
-    /// Whether the registry has answered that it must be asked with TLS.
+    /// Returns whether the registry responded that it requires TLS.
     pub fn asks_for_tls(&self) -> bool {
         matches!(self, Self::Unavailable { why, .. } if why.starts_with("status 426:"))
     }
 
-    /// Whether the cause is the registry or the access to it, and not the schema or id that was asked about.
+    /// Returns whether the error concerns the registry or access to it, rather than the requested
+    /// schema or ID.
     pub fn is_retriable(&self) -> bool {
         matches!(self, Self::Unavailable { .. } | Self::Refused { status: 403, .. })
     }

@@ -1,4 +1,4 @@
-//! One request, asked of one instance after the other until one answers.
+//! Sends requests with failover between instances.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -11,20 +11,20 @@ use serde_json::Value as Json;
 use super::http::Http;
 use super::{Endpoint, RegistryError, TrustStore};
 
-/// How much of a registry's message an error repeats.
+/// Maximum length of a registry message quoted in an error.
 const MAX_MESSAGE_CHARS: usize = 2000;
 
 pub(super) const GUIDS: &str = "/schemas/guids/";
 
-/// How long and how often a registry is asked.
+/// Timeout and retry settings.
 #[derive(Clone, Copy, Debug)]
 pub struct Patience {
     pub connect_timeout: Duration,
-    /// For the whole answer.
+    /// Timeout for the whole response.
     pub read_timeout: Duration,
-    /// How often all instances are asked again when none was available.
+    /// Number of retry rounds when no instance is available.
     pub retries: u32,
-    /// The pause before the first retry. It doubles up to `max_wait`.
+    /// Initial backoff, which doubles up to `max_wait`.
     pub wait: Duration,
     pub max_wait: Duration,
 }
@@ -33,7 +33,7 @@ pub struct Patience {
 pub(super) struct Transport {
     http: Http,
     endpoints: Vec<Endpoint>,
-    /// The instance that gave the last good answer, which is asked first.
+    /// The last instance that responded successfully. It is tried first.
     preferred: AtomicUsize,
     patience: Patience,
 }
@@ -51,7 +51,7 @@ impl Transport {
         Ok(Transport { http, endpoints, preferred: AtomicUsize::new(0), patience })
     }
 
-    /// A GET, or a POST of `body`. Either must be safe to repeat.
+    /// Sends a GET, or a POST of `body`. The request must be idempotent.
     pub(super) async fn ask<T: DeserializeOwned>(
         &self,
         path: &str,
@@ -103,12 +103,14 @@ impl Transport {
     }
 }
 
-/// Whether the answer is about the question. A record must not fail because of a proxy or a wrong URL.
+/// Returns whether the registry rejected the request itself. A proxy error or wrong URL must not
+/// fail a record.
 fn is_refusal(path: &str, status: StatusCode, answer: &Json) -> bool {
     match (status.as_u16(), answer["error_code"].as_u64()) {
         (403, _) => true,
-        // An unknown subject or id has a longer code, such as 40401. This one is for an unknown path.
-        // A registry without GUIDs lacks their path, and any record that begins with a 1 names one.
+        // Code 404 means an unknown path, whereas unknown subjects and IDs have codes like 40401.
+        // Registries without GUID support lack that path, and any record starting with 1 refers to
+        // a GUID.
         (404, Some(404)) => path.starts_with(GUIDS),
         (401 | 408 | 426 | 429, _) => false,
         (_, code) => status.is_client_error() && code.is_some(),
@@ -116,7 +118,7 @@ fn is_refusal(path: &str, status: StatusCode, answer: &Json) -> bool {
 }
 
 fn message(status: StatusCode, answer: &Json) -> String {
-    // Not the server's words, which may repeat the credentials.
+    // Omit the server's message, which may echo the credentials.
     if status == StatusCode::UNAUTHORIZED {
         return "the user or the password is missing or wrong".to_owned();
     }

@@ -1,4 +1,4 @@
-//! Whose signature the certificate of a registry with an `https` URL must have.
+//! Trust roots for `https` registries.
 
 use std::fs::File;
 use std::io::{self, Read as _};
@@ -9,20 +9,20 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use rustls::{ClientConfig, RootCertStore};
 
-/// The longest trust store that is read.
+/// Maximum size of a trust store file.
 const MAX_FILE_BYTES: u64 = 4 << 20;
 
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
 const END: &str = "-----END CERTIFICATE-----";
 
-/// Certificate authorities. By default they are the public ones of Mozilla's list.
+/// Trusted certificate authorities. Defaults to Mozilla's root store.
 #[derive(Debug)]
 pub struct TrustStore {
     roots: RootCertStore,
     pub(super) is_default: bool,
 }
 
-/// Why a trust store cannot be used. It repeats nothing of what the store holds.
+/// An error loading a trust store. Never includes the store's content.
 #[derive(Debug, thiserror::Error)]
 pub enum TrustStoreError {
     #[error("the file cannot be read: {0}")]
@@ -45,7 +45,7 @@ impl Default for TrustStore {
 }
 
 impl TrustStore {
-    /// Only the certificates of a PEM file.
+    /// Trusts only the certificates in a PEM file.
     pub fn read(path: &Path) -> Result<TrustStore, TrustStoreError> {
         let metadata = path.metadata()?;
         if !metadata.is_file() || metadata.len() > MAX_FILE_BYTES {
@@ -56,7 +56,8 @@ impl TrustStore {
         TrustStore::parse(&String::from_utf8_lossy(&bytes))
     }
 
-    /// Only the certificates of a PEM text. Its line breaks may be blanks or missing, as a properties file leaves them.
+    /// Trusts only the certificates in `pem`. Line breaks may be spaces or missing, as in a
+    /// properties file.
     pub fn parse(pem: &str) -> Result<TrustStore, TrustStoreError> {
         let mut roots = RootCertStore::empty();
         for (number, block) in pem.split(BEGIN).enumerate().skip(1) {
@@ -72,7 +73,8 @@ impl TrustStore {
         Ok(TrustStore { roots, is_default: false })
     }
 
-    /// A client that checks a server's certificate against these authorities and against the host of its URL.
+    /// A client that checks a server's certificate against these authorities and against the host
+    /// of its URL.
     pub(super) fn client_config(self) -> Result<ClientConfig, rustls::Error> {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let builder = ClientConfig::builder_with_provider(provider);

@@ -1,7 +1,9 @@
-//! Requests to a registry that has an `http` URL and asks for TLS, as a protected registry of the worker's own cluster does; and to one
-//! that has an `https` URL without credentials or a trust store, and no certificate of a public authority.
+//! Fallback to the worker's TLS identity. It applies to an `http` registry that requires TLS, such
+//! as a secured registry in the worker's cluster, and to an `https` registry with a private CA and
+//! no configured credentials or trust store.
 //!
-//! They go to the same host and port with the worker's certificate, and without the endpoint's credentials.
+//! Such requests use the same host and port, with the worker's certificate instead of the
+//! endpoint's credentials.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +20,7 @@ use super::http::{Exchanged, MAX_ANSWER_BYTES, MEDIA_TYPE};
 
 #[derive(Debug)]
 pub(super) struct Upgraded {
-    /// Of the endpoints that get the worker's certificate.
+    /// URLs of the endpoints that get the worker's certificate.
     urls: Mutex<BTreeSet<String>>,
     has_default_trust: bool,
 }
@@ -28,8 +30,8 @@ impl Upgraded {
         Upgraded { urls: Mutex::default(), has_default_trust }
     }
 
-    /// The answer to `plain`, unless the endpoint asks for TLS or has done so before. After a failed connection the next request is plain
-    /// again, since the registry's protection may have been turned off.
+    /// Returns the response to `plain`, unless the endpoint requires TLS now or did before. A
+    /// connection failure reverts to plain requests, since security may have been disabled.
     pub(super) async fn exchange(
         &self,
         endpoint: &Endpoint,
@@ -68,7 +70,7 @@ impl Upgraded {
     }
 }
 
-/// The same host and port.
+/// Switches to TLS on the same host and port.
 pub(super) fn with_tls(url: &str) -> Option<Url> {
     let mut url = Url::parse(url).ok()?;
     let port = url.port_or_known_default();
@@ -81,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_port_stays() {
+    fn preserves_port() {
         assert_eq!(with_tls("http://a:8081/b?c=d").unwrap().as_str(), "https://a:8081/b?c=d");
         assert_eq!(with_tls("http://a/b").unwrap().as_str(), "https://a:80/b");
     }

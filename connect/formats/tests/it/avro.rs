@@ -13,7 +13,7 @@ fn one_field(schema: Schema) -> Schema {
 }
 
 #[test]
-fn schemas_have_the_text_that_java_gives_them() {
+fn schema_text_matches_java() {
     let price = logical::decimal(2).parameter("connect.decimal.precision", "9");
     let place = SchemaBuilder::structure().name("shop.Place").field("x", Schema::int8());
     let schema = SchemaBuilder::structure()
@@ -57,7 +57,7 @@ fn null_becomes_the_default_unless_told_otherwise() {
 }
 
 #[test]
-fn names_are_refused_or_scrubbed() {
+fn invalid_names_are_rejected_or_scrubbed() {
     let schema =
         SchemaBuilder::structure().name("my-db.1st").field("cena Kč", Schema::int32()).build();
     assert_refused(Avro::default().describe(Some(&schema)), "scrub.invalid.names");
@@ -132,7 +132,7 @@ fn a_registered_schema_is_matched_by_name() {
 }
 
 #[test]
-fn bytes_alone_have_no_length() {
+fn top_level_bytes_have_no_length_prefix() {
     let value = Value::Bytes(Bytes::from_static(b"raw"));
     let (text, bytes) = write(&Avro::default(), &Schema::bytes(), &value);
     assert_eq!(bytes, b"raw");
@@ -140,7 +140,7 @@ fn bytes_alone_have_no_length() {
 }
 
 #[test]
-fn values_without_a_schema_come_back_without_one() {
+fn schemaless_values_round_trip() {
     let items = vec![Value::Null, Value::Int64(1), Value::Float32(0.5), Value::Boolean(true)];
     let value =
         Value::Map(vec![(Value::Int32(7), Value::Array(items)), (Value::string("a"), Value::Null)]);

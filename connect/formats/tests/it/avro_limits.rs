@@ -1,4 +1,4 @@
-//! Schemas and bytes that would take without end.
+//! Schemas and payloads that could exhaust resources.
 
 use connect_formats::avro::Avro;
 use serde_json::json;
@@ -6,14 +6,14 @@ use serde_json::json;
 use crate::support::{assert_refused, read};
 
 #[test]
-fn a_recursive_schema_is_refused() {
+fn rejects_recursive_schema() {
     let list =
         json!({"type": "record", "name": "L", "fields": [{"name": "next", "type": ["null", "L"]}]});
     assert_refused(read(&Avro::default(), &list.to_string(), b"\0"), "L contains itself");
 }
 
 #[test]
-fn a_short_schema_of_a_billion_types_is_refused() {
+fn rejects_schema_expanding_to_a_billion_types() {
     let schema = (1..30).fold(json!({"type": "record", "name": "T0", "fields": []}), |inner, level| {
         let fields = json!([{"name": "a", "type": inner}, {"name": "b", "type": format!("T{}", level - 1)}]);
         json!({"type": "record", "name": format!("T{level}"), "fields": fields})
@@ -22,7 +22,7 @@ fn a_short_schema_of_a_billion_types_is_refused() {
 }
 
 #[test]
-fn lengths_counts_and_indexes_are_not_believed() {
+fn validates_lengths_counts_and_indexes() {
     let huge = b"\xfe\xff\xff\xff\xff\xff\xff\xff\xff\x01";
     let nothings = json!({"type": "array", "items": {"type": "record", "name": "E", "fields": []}});
     for (schema, bytes, words) in [

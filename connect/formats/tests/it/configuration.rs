@@ -1,4 +1,4 @@
-//! What the converters' keys accept, and that the manual has them all.
+//! Validation and documentation coverage of converter keys.
 
 use connect_api::{Plugin, Role};
 
@@ -8,7 +8,7 @@ use crate::support::assert_refused;
 pub(crate) const MANUAL: &str = include_str!("../../../../docs/guides/connect/converters.md");
 
 #[test]
-fn what_is_not_built_or_cannot_work_is_refused() {
+fn rejects_unsupported_and_invalid_settings() {
     let make = |settings| {
         make("Avro", Role::Value, &format!("schema.registry.url=http://127.0.0.1 {settings}"))
     };

@@ -171,7 +171,7 @@ async fn references_and_headers_are_followed() {
 }
 
 #[tokio::test]
-async fn an_instance_that_fails_is_retried_and_then_passed_over() {
+async fn retries_failing_instance_then_fails_over() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let broken = format!("schema.registry.url=http://me:s3cret@{}", listener.local_addr().unwrap());
     let (seen, mut requests) = tokio::sync::mpsc::unbounded_channel();
@@ -203,7 +203,7 @@ async fn an_instance_that_fails_is_retried_and_then_passed_over() {
 }
 
 #[tokio::test]
-async fn an_instance_that_never_answers_is_given_up() {
+async fn unresponsive_instance_times_out() {
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let limits = "max.retries=0 http.connect.timeout.ms=10 http.read.timeout.ms=10";
     let settings = format!("schema.registry.url=http://{} {limits}", silent.local_addr().unwrap());

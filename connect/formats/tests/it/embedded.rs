@@ -38,7 +38,7 @@ fn decode(codec: &dyn JsonCodec, bytes: Vec<u8>) -> Option<Value> {
 }
 
 #[test]
-fn avro_has_its_json_encoding() {
+fn avro_uses_json_encoding() {
     let avro = &*of("AVRO", AVRO);
     let given = json!({ "id": "-2", "f": "NaN", "tags": { "k": ["\u{ff}"] }, "next": { "Node": { "id": 1, "next": { "n.E": "B" } } } });
     let bytes = encode(avro, &given).unwrap();
@@ -63,7 +63,7 @@ fn avro_has_its_json_encoding() {
 }
 
 #[test]
-fn protobuf_has_its_json_mapping() {
+fn protobuf_uses_json_mapping() {
     let protobuf = &*of("PROTOBUF", PROTOBUF);
     assert_eq!(
         encode(protobuf, &json!({ "big_id": 150, "a": "x", "b": null })).unwrap(),
@@ -128,12 +128,12 @@ proptest! {
     #![proptest_config(Config { cases: 8, rng_seed: RngSeed::Fixed(1), ..Config::default() })]
 
     #[test]
-    fn any_bytes_are_refused_or_become_json_that_can_be_written_again(
+    fn arbitrary_bytes_are_rejected_or_round_trip(
         payloads in prop::collection::vec(prop::collection::vec(prop_oneof![0..3_u8, 0..90_u8, any::<u8>()], 0..12), 500),
     ) {
         for codec in [of("AVRO", AVRO), of("PROTOBUF", PROTOBUF)] {
             for json in payloads.iter().filter_map(|bytes| decode(&*codec, bytes.clone())) {
-                // Protobuf's bytes may name another message than the first.
+                // A Protobuf payload may refer to a message other than the first.
                 if let Ok(bytes) = encode(&*codec, &json) {
                     prop_assert_eq!(decode(&*codec, bytes), Some(json));
                 }
@@ -143,7 +143,7 @@ proptest! {
 }
 
 #[test]
-fn a_long_list_in_a_json_schema_counts_towards_the_limit_of_a_check() {
+fn long_schema_list_counts_towards_validation_limit() {
     let allowed: Vec<_> = (0..20_000).collect();
     let codec = of("JSON", &json!({ "items": { "enum": allowed } }).to_string());
     assert!(encode(&*codec, &json!([0, 19_999])).is_ok());

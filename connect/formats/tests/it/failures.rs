@@ -1,4 +1,4 @@
-//! What the converters make of answers that are not the ones they hoped for.
+//! Converter handling of registry errors.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -15,7 +15,7 @@ type Answer = (u16, &'static str);
 
 const GOOD: Answer = (200, r#"{"id":1,"version":1,"schema":"\"int\""}"#);
 
-/// The URL of a server that gives these answers and then repeats the last, and its count of requests.
+/// Serves these responses, repeating the last. Returns the URL and a request counter.
 async fn serve(answers: &[Answer]) -> (String, Arc<AtomicUsize>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
@@ -46,7 +46,7 @@ async fn read(avro: &Driver) -> Result<Value, DataError> {
 }
 
 #[tokio::test]
-async fn a_failure_of_the_registry_is_not_blamed_on_the_record() {
+async fn registry_failure_is_not_a_record_error() {
     let failures = [
         (401, r#"{"error_code":401}"#),
         (403, ""),
@@ -55,7 +55,7 @@ async fn a_failure_of_the_registry_is_not_blamed_on_the_record() {
         (302, ""),
         (200, "<html>"),
     ];
-    // The last 403 is for the schema's version, which a record can do without.
+    // The last 403 is for the optional version lookup.
     let avro = converter(&serve(&[&failures[..], &[GOOD, (403, "")]].concat()).await.0);
     for failure in failures {
         assert!(ConnectError::from(read(&avro).await.unwrap_err()).is_retriable(), "{failure:?}");
@@ -64,7 +64,7 @@ async fn a_failure_of_the_registry_is_not_blamed_on_the_record() {
 }
 
 #[tokio::test]
-async fn an_instance_that_only_refuses_is_not_preferred() {
+async fn rejecting_instance_is_not_preferred() {
     for wrong in [(404, ""), (404, r#"{"error_code":40403}"#)] {
         let (right, wrong) = (serve(&[(503, ""), GOOD]).await.0, serve(&[wrong]).await.0);
         let avro = converter(&format!("{right},{wrong}"));
@@ -75,7 +75,7 @@ async fn an_instance_that_only_refuses_is_not_preferred() {
 }
 
 #[tokio::test]
-async fn a_refusal_is_not_asked_for_with_each_record() {
+async fn caches_rejections() {
     let (url, requests) = serve(&[(404, r#"{"error_code":40403}"#)]).await;
     let avro = converter(&url);
     for _ in 0..100 {

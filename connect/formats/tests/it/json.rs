@@ -43,7 +43,7 @@ fn decimals_as_numbers_keep_every_digit() {
 }
 
 #[test]
-fn schemas_that_people_write_are_read() {
+fn reads_hand_written_schemas() {
     let text = json!({"allOf": [{"$ref": "base.json"}], "properties": {
         "tag": {"type": ["string", "null"]},
         "size": {"enum": ["S", "M"], "default": "M"},
@@ -81,7 +81,7 @@ fn schemas_that_people_write_are_read() {
 }
 
 #[test]
-fn what_connect_cannot_hold_is_refused() {
+fn rejects_schemas_connect_cannot_represent() {
     let read =
         |schema: Json, bytes: &[u8]| read(&JsonSchema::default(), &schema.to_string(), bytes);
     assert_refused(read(json!({"properties": {"next": {"$ref": "#"}}}), b"{}"), "contains itself");
@@ -96,7 +96,7 @@ fn what_connect_cannot_hold_is_refused() {
 }
 
 #[test]
-fn members_beside_properties_cannot_add_any() {
+fn union_members_cannot_add_properties() {
     let read =
         |schema: Json| read(&JsonSchema::default(), &schema.to_string(), br#"{"id":1,"iban":"X"}"#);
     let id = json!({"id": {"type": "integer"}});
@@ -112,7 +112,7 @@ fn members_beside_properties_cannot_add_any() {
 }
 
 #[test]
-fn a_union_takes_the_member_that_holds_the_value() {
+fn union_selects_matching_member() {
     let text = json!({"type": "string"});
     let object = |properties| json!({"properties": properties});
     let array = |type_| json!({"type": "array", "items": {"type": type_}});
@@ -133,7 +133,7 @@ fn a_union_takes_the_member_that_holds_the_value() {
 }
 
 #[test]
-fn the_strict_check_refuses_what_the_schema_would_forbid() {
+fn strict_check_rejects_incompatible_schema() {
     let schema = SchemaBuilder::structure().field("note", Schema::optional_string()).build();
     let value = record(&schema, [Value::Null]);
     let write = |target: Json| {

@@ -1,4 +1,4 @@
-//! The formats by themselves, and the converters with a real registry.
+//! Tests of the formats alone, and of the converters against a real registry.
 
 mod avro;
 mod avro_limits;

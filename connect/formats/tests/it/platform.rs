@@ -1,4 +1,4 @@
-//! A broker and a registry in this process, and converters called as the worker calls them.
+//! An in-process broker and registry, and a driver that calls converters as the worker does.
 
 use broker_testing::TestBroker;
 use bytes::Bytes;
@@ -37,7 +37,7 @@ impl Platform {
         Platform { url, registry, broker }
     }
 
-    /// `settings` are `key=value`, with white space between them.
+    /// `settings` is a whitespace-separated list of `key=value`.
     pub(crate) fn converter(&self, name: &str, settings: &str) -> Driver {
         make(name, Role::Value, &format!("schema.registry.url={} {settings}", self.url)).unwrap()
     }

@@ -1,4 +1,4 @@
-//! What holds for every schema, value and damage.
+//! Property tests over random schemas, values and corruption.
 
 use apache_avro::reader::datum::GenericDatumReader;
 use apache_avro::writer::datum::GenericDatumWriter;
@@ -31,7 +31,7 @@ fn damage(rng: &mut Rng, bytes: &[u8], with: impl Fn(&mut Rng) -> u8) -> Vec<u8>
     bytes
 }
 
-/// Whatever is read from damaged bytes or with a damaged schema is a value of the schema that comes with it.
+/// Asserts that any value decoded from a corrupt payload or schema matches its returned schema.
 fn survives(format: &dyn Format, seed: u64) {
     let (schema, value) = sample(seed, true);
     let (text, bytes) = write(format, &schema, &value);
@@ -56,7 +56,7 @@ proptest! {
     #![proptest_config(config(200))]
 
     #[test]
-    fn avro_and_json_give_back_schema_and_value(seed: u64) {
+    fn avro_and_json_round_trip_schema_and_value(seed: u64) {
         let (schema, value) = sample(seed, false);
         for format in [&Avro::default() as &dyn Format, &JsonSchema::default()] {
             let (text, bytes) = write(format, &schema, &value);
@@ -67,7 +67,7 @@ proptest! {
     }
 
     #[test]
-    fn avros_own_crate_reads_and_writes_the_same(seed: u64) {
+    fn matches_apache_avro_crate(seed: u64) {
         let (schema, value) = sample(seed, false);
         let (text, bytes) = write(&Avro::default(), &schema, &value);
         let theirs = apache_avro::Schema::parse_str(&text).unwrap();
@@ -76,7 +76,7 @@ proptest! {
         prop_assert!(rest.is_empty());
         let again = GenericDatumWriter::builder(&theirs).build().unwrap().write_value_to_vec(datum);
         let again = read(&Avro::default(), &text, &again.unwrap()).unwrap();
-        // Its maps keep neither the order nor a key twice.
+        // That crate's maps preserve neither order nor duplicate keys.
         if !text.contains("\"map\"") {
             prop_assert_eq!(again.value, value);
         }
@@ -87,7 +87,7 @@ proptest! {
     #![proptest_config(config(32))]
 
     #[test]
-    fn protobuf_gives_back_the_value(seed: u64, wrappers: bool) {
+    fn protobuf_round_trips_value(seed: u64, wrappers: bool) {
         let format = Protobuf { wrappers, optional_labels: !wrappers, ..Protobuf::default() };
         let (schema, value) = sample(seed, true);
         let (text, bytes) = write(&format, &schema, &value);
@@ -95,7 +95,7 @@ proptest! {
     }
 
     #[test]
-    fn damage_is_refused_or_gives_a_value_of_the_schema(seed: u64) {
+    fn corrupt_input_is_rejected_or_yields_valid_value(seed: u64) {
         survives(&Avro::default(), seed);
         survives(&JsonSchema::default(), seed);
         survives(&Protobuf::default(), seed);

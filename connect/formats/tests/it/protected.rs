@@ -1,4 +1,4 @@
-//! A converter whose `http` URL leads to a protected registry.
+//! A converter with an `http` URL for a secured registry.
 
 use broker_testing::certificates::Authority;
 use broker_testing::protected::ProtectedBroker;
@@ -16,7 +16,7 @@ const PATIENCE: Patience = Patience {
 };
 
 #[tokio::test]
-async fn the_workers_certificate_is_shown_to_a_registry_of_its_cluster_and_to_no_other() {
+async fn presents_worker_certificate_only_to_own_cluster_registry() {
     let cluster = ProtectedBroker::start(&[]).await;
     let mut config = RegistryConfig::new(&cluster.broker.bootstrap());
     config.listen.set_port(0);

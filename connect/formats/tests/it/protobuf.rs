@@ -20,7 +20,7 @@ const SHOP: &str = "syntax = 'proto3'; package shop;
         oneof payment { string card = 8; sfixed64 account = 9; }
     } }";
 
-/// The indexes of `Order`: two, 1 and 0.
+/// The message indexes of `Order`: count 2, then 1 and 0.
 const ORDER: &[u8] = b"\x04\x02\0";
 
 struct Shop;
@@ -53,7 +53,7 @@ fn messages_are_exchanged_with_prost() {
         DynamicMessage::decode(order.clone(), again.strip_prefix(ORDER).unwrap()).unwrap(),
         theirs
     );
-    // Its own schema keeps the numbers and types of the fields.
+    // The generated schema preserves field numbers and types.
     let (_, own) = write(&format, &schema, &ours.value);
     assert_eq!(DynamicMessage::decode(order, &own[1..]).unwrap(), theirs);
 }
@@ -115,7 +115,7 @@ fn a_primitive_is_a_wrapper() {
 }
 
 #[test]
-fn what_cannot_be_held_is_refused() {
+fn rejects_unrepresentable_data() {
     let format = Protobuf::default();
     assert_refused(read(&format, SHOP, b"\0"), "shop.Tree contains itself");
     assert_refused(read(&format, SHOP, b"\x02\x08"), "no message at [4]");
@@ -150,7 +150,7 @@ fn only_one_field_of_a_oneof_may_be_set() {
 }
 
 #[test]
-fn a_decimal_needs_room_for_its_scale() {
+fn decimal_requires_target_with_scale() {
     let format = Protobuf::default();
     let schema =
         |scale| SchemaBuilder::structure().field("d", logical::decimal(scale).build()).build();

@@ -1,4 +1,4 @@
-//! Random schemas, and values of them.
+//! Random schemas and values.
 
 use connect_api::{Schema, SchemaBuilder, Type, Value, logical};
 use fastrand::Rng;
@@ -7,7 +7,8 @@ use crate::support::record;
 
 pub(crate) struct Random {
     pub(crate) rng: Rng,
-    /// Only what Protobuf can say: no list directly in a list, and no null for a list or in one.
+    /// Restricts output to what Protobuf supports: no directly nested lists, null lists or null
+    /// items.
     pub(crate) flat: bool,
 }
 

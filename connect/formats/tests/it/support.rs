@@ -1,4 +1,4 @@
-//! Short ways to say what the tests of formats do.
+//! Helpers for format tests.
 
 use bytes::Bytes;
 use connect_api::{Schema, SchemaAndValue, Struct, Value};
@@ -9,7 +9,7 @@ pub(crate) fn record(schema: &Schema, values: impl Into<Vec<Value>>) -> Value {
     Value::Struct(Struct::new(schema.clone(), values.into()).unwrap())
 }
 
-/// Writes a value in the schema that the format makes for it.
+/// Encodes a value with the schema that the format generates for it.
 pub(crate) fn write(format: &dyn Format, schema: &Schema, value: &Value) -> (String, Vec<u8>) {
     let text = format.describe(Some(schema)).unwrap();
     let bytes = write_as(format, schema, value, &text, Fit::Own);

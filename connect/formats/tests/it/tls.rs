@@ -1,4 +1,4 @@
-//! A registry behind a server that adds TLS.
+//! A registry behind a TLS proxy.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::support::assert_refused;
 const LOCATION: &str = "schema.registry.ssl.truststore.location";
 const CERTIFICATES: &str = "schema.registry.ssl.truststore.certificates";
 
-/// Returns the URL and the PEM certificate, which is for `host`, of a server that forwards to the registry.
+/// Starts a TLS proxy for the registry. Returns its URL and its PEM certificate for `host`.
 async fn add_tls(platform: &Platform, host: &str) -> (String, String) {
     let own = rcgen::generate_simple_self_signed([host.to_owned()]).unwrap();
     let key = PrivatePkcs8KeyDer::from(own.signing_key.serialize_der());
@@ -51,7 +51,7 @@ fn certificate() -> String {
 }
 
 #[tokio::test]
-async fn a_registry_is_used_only_with_a_trusted_certificate_for_its_host() {
+async fn requires_trusted_certificate_matching_host() {
     let platform = Platform::start().await;
     let (url, pem) = add_tls(&platform, "127.0.0.1").await;
     let file = tempfile::NamedTempFile::new().unwrap();
@@ -78,14 +78,14 @@ async fn a_registry_is_used_only_with_a_trusted_certificate_for_its_host() {
 }
 
 #[test]
-fn a_trust_store_is_refused_without_an_https_url() {
+fn rejects_trust_store_without_https_url() {
     let pem = certificate();
     let settings = [("schema.registry.url", "http://127.0.0.1"), (CERTIFICATES, pem.as_str())];
     assert_refused(make_with("Avro", Role::Value, settings.into_iter()), "is only used with https");
 }
 
 #[test]
-fn blanks_change_no_certificate_and_one_that_is_cut_off_is_named() {
+fn ignores_whitespace_and_reports_truncated_certificate() {
     let (pem, mut random) = (certificate(), fastrand::Rng::with_seed(1));
     for _ in 0..100 {
         let mut blank = || random.choice(["", " ", "\r\n", " \n\t"]).unwrap();

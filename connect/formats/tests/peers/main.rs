@@ -42,7 +42,7 @@ fn values(data: &SchemaAndValue) -> &[Value] {
 }
 
 #[tokio::test]
-async fn python_reads_ours_and_we_read_pythons() {
+async fn interoperates_with_python_serializers() {
     let python = std::env::var("LIBRDKAFKA_PYTHON")
         .expect("LIBRDKAFKA_PYTHON must name a Python with confluent-kafka[avro,json,protobuf]");
     let platform = Platform::start().await;

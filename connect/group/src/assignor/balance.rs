@@ -1,4 +1,5 @@
-//! Balances jobs of one kind within one, moves as few as that takes, and spreads each connector's tasks.
+//! Balances jobs of one kind to within one per worker, with minimal moves, and spreads each
+//! connector's tasks.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
@@ -6,17 +7,17 @@ use std::collections::{BTreeMap, BinaryHeap};
 use super::Change;
 use crate::Job;
 
-/// Jobs by their connector.
+/// Jobs grouped by connector.
 type ByConnector<'a> = BTreeMap<&'a str, Vec<&'a Job>>;
 
 /// One worker's jobs.
 #[derive(Clone, Default)]
 struct Load<'a> {
     running: ByConnector<'a>,
-    /// What it is to start.
+    /// Jobs that the worker will start.
     assigned: ByConnector<'a>,
     revoked: Vec<&'a Job>,
-    /// Of `running` and `assigned`.
+    /// Number of jobs in `running` and `assigned`.
     count: usize,
 }
 
@@ -35,7 +36,7 @@ impl<'a> Load<'a> {
 pub(super) struct Balance<'a> {
     loads: Vec<Load<'a>>,
     free: Vec<&'a Job>,
-    /// All jobs, also those that can be assigned only in the next round.
+    /// Total number of jobs, including those not assignable until the next round.
     total: usize,
 }
 
@@ -52,7 +53,7 @@ impl<'a> Balance<'a> {
         }
     }
 
-    /// A job that runs nowhere, and was this worker's.
+    /// Adds an unassigned job that `worker` previously owned.
     pub(super) fn add_returning(&mut self, job: &'a Job, worker: usize) {
         if let Some(load) = self.loads.get_mut(worker) {
             load.assign(job);
@@ -69,17 +70,17 @@ impl<'a> Balance<'a> {
         self.total += 1;
     }
 
-    /// How many jobs every worker gets, and how many workers get one more.
+    /// Returns the base share per worker and the number of workers that get one more.
     fn share(&self) -> (usize, usize) {
         let workers = self.loads.len().max(1);
         (self.total / workers, self.total % workers)
     }
 
-    /// Takes from every worker what exceeds its share, first what it does not run yet. Returns what that revokes.
+    /// Removes jobs above each worker's share, unstarted ones first. Returns the revoked jobs.
     pub(super) fn take_excess(&mut self) -> Vec<&'a Job> {
         let (share, larger) = self.share();
         let mut loads: Vec<&mut Load<'a>> = self.loads.iter_mut().collect();
-        // The larger shares go to those who run the most.
+        // The most loaded workers get the larger shares.
         loads.sort_by_cached_key(|load| {
             Reverse((load.running.values().map(Vec::len).sum::<usize>(), load.count))
         });
@@ -97,7 +98,8 @@ impl<'a> Balance<'a> {
         self.loads.iter().flat_map(|load| load.revoked.iter().copied()).collect()
     }
 
-    /// Gives each free job to the worker with room that has the fewest of its connector, and adds all to `changes`.
+    /// Assigns each free job to the worker with capacity that has the fewest jobs of the same
+    /// connector. Records all assignments in `changes`.
     pub(super) fn finish(mut self, changes: &mut [Change]) {
         let (share, larger) = self.share();
         let mut above = self.loads.iter().filter(|load| load.count > share).count();
@@ -118,7 +120,8 @@ impl<'a> Balance<'a> {
     }
 }
 
-/// Takes up to `count` jobs, each of the connector with the most jobs here and the fewest `taken` from anybody.
+/// Removes up to `count` jobs, preferring the connector with the most jobs here and the fewest
+/// `taken` overall.
 fn take<'a>(
     jobs: &mut ByConnector<'a>,
     count: usize,

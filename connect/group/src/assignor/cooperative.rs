@@ -1,4 +1,5 @@
-//! One round of incremental cooperative rebalancing (KIP-415): which jobs stay, wait, or are free to be assigned.
+//! One round of incremental cooperative rebalancing (KIP-415): which jobs stay, wait, or are free
+//! to be assigned.
 
 use std::collections::BTreeMap;
 
@@ -37,7 +38,8 @@ impl Assignor {
         }
         self.missing = missing;
 
-        // Deleted jobs are revoked, and so is a job that several workers have: from all, as each may have missed the other's progress.
+        // Revoke deleted jobs. Revoke duplicates from all owners, since each may have missed the
+        // others' progress.
         let is_revoked = |job: &&Job| {
             !configured.contains(job) || claims.get(job).is_some_and(|workers| workers.len() > 1)
         };
@@ -47,7 +49,7 @@ impl Assignor {
         };
         let mut changes: Vec<Change> = workers.iter().map(revoke).collect();
         for mut balance in [connectors, tasks] {
-            // While a worker may come back, nobody knows what a fair share is.
+            // The fair share is unknown while a missing worker may return.
             if self.missing.is_empty() {
                 let revoked = balance.take_excess();
                 if planted!(self, AssignWhileRevoking) {
@@ -60,7 +62,7 @@ impl Assignor {
         Round { changes, delay_ms: u32::try_from(delay).unwrap_or(u32::MAX) }
     }
 
-    /// Until when jobs wait for the worker with this URL, if it is missing.
+    /// Returns when the rebalance delay ends for the missing worker at `url`.
     fn delay_end(&self, url: &str, now: u64) -> u64 {
         let from_now = now.saturating_add(self.max_delay_ms.into());
         self.missing.get(url).copied().unwrap_or(from_now)

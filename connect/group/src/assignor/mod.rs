@@ -1,10 +1,12 @@
-//! What the leader assigns.
+//! The leader's assignment logic.
 //!
-//! Under the cooperative protocols a job moves in two rounds: the leader revokes it, its worker stops it and joins again
-//! without it, and the leader assigns it to another. Connectors and tasks are each balanced within one.
+//! Under the cooperative protocols, moving a job takes two rounds. The leader revokes it, its
+//! worker stops it and rejoins, and the leader reassigns it. Connectors and tasks are each balanced
+//! to within one.
 //!
-//! What may be assigned follows from what the members say alone. The leader's memory only decides who gets a job that
-//! nobody has, and when: a leader that has lost it assigns the jobs of a missing worker at once.
+//! Only the members' reports determine which jobs are assignable. The leader's state affects only
+//! where and when unowned jobs go. A leader without that state reassigns a missing worker's jobs
+//! immediately.
 
 mod balance;
 mod cooperative;
@@ -16,13 +18,13 @@ use crate::{Job, Protocol, Work};
 /// A member as the leader sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Worker {
-    /// A worker that restarts has another member id, and is recognised by this.
+    /// Identifies the worker across restarts, which change its member ID.
     pub url: String,
-    /// What it says it has.
+    /// The jobs that the worker reports owning.
     pub owned: Work,
 }
 
-/// What changes for one worker.
+/// The assignment change for one worker.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Change {
     pub assigned: Work,
@@ -32,26 +34,26 @@ pub struct Change {
 /// The result of one rebalance.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Round {
-    /// In the order of the workers.
+    /// One change per worker, in input order.
     pub changes: Vec<Change>,
-    /// When the first delay for a missing worker is over; 0 if no job is held back.
+    /// Time until the first missing worker's delay expires, or 0 if no job is delayed.
     pub delay_ms: u32,
 }
 
-/// Assigns, and remembers the last round.
+/// Computes assignments, keeping state from the previous round.
 #[derive(Debug)]
 pub struct Assignor {
     max_delay_ms: u32,
-    /// The URL of the worker that has a job, or that it is held back for.
+    /// URL of the worker that each job is assigned to or reserved for.
     owners: BTreeMap<Job, String>,
-    /// Until when jobs are held back for the missing worker with this URL.
+    /// End of the delay for each missing worker, by URL.
     missing: BTreeMap<String, u64>,
     #[cfg(feature = "planted")]
     pub(crate) planted: Option<crate::Planted>,
 }
 
 impl Assignor {
-    /// `max_delay_ms` is `scheduled.rebalance.max.delay.ms`.
+    /// Creates an assignor. `max_delay_ms` is `scheduled.rebalance.max.delay.ms`.
     pub fn new(max_delay_ms: u32) -> Assignor {
         Assignor {
             max_delay_ms,
@@ -62,7 +64,7 @@ impl Assignor {
         }
     }
 
-    /// Shares `configured` among the workers.
+    /// Distributes `configured` among the workers.
     pub fn assign(
         &mut self,
         protocol: Protocol,
@@ -85,14 +87,14 @@ impl Assignor {
         round
     }
 
-    /// Forgets the last round: another leader may assign the next.
+    /// Clears the previous round's state, since another leader may run the next.
     pub fn forget(&mut self) {
         self.owners.clear();
         self.missing.clear();
     }
 }
 
-/// The eager assignment: first the connectors, then the tasks, to each worker in turn.
+/// Computes the eager assignment: connectors, then tasks, round-robin.
 fn round_robin(configured: &Work, workers: usize) -> Round {
     let change = |first| Change {
         assigned: configured.iter().skip(first).step_by(workers).cloned().collect(),

@@ -1,27 +1,29 @@
-//! Until when a worker may run its jobs.
+//! The lease that limits how long a worker may run its jobs.
 //!
-//! The coordinator removes a member in two cases, and the lease ends before the earlier:
-//! - It has not heard of the member for the session timeout. It last did when an answered request was sent, or later.
-//! - A rebalance has waited for the member's JoinGroup or SyncGroup for the rebalance timeout, whatever heartbeats came.
-//!   That rebalance began after the member sent the last request that found the group stable.
+//! The lease expires before the coordinator can remove the member in either of two ways:
+//! - The session times out. The last contact was no earlier than the send time of the last answered
+//!   request.
+//! - A rebalance times out waiting for the member's JoinGroup or SyncGroup, regardless of
+//!   heartbeats. It started after the member sent the last request that found the group stable.
 //!
-//! Only SyncGroup renews a lease that has ended. A coordinator that is loading its groups accepts every heartbeat, also
-//! that of a member which its predecessor has removed.
+//! Only SyncGroup renews an expired lease. A loading coordinator accepts every heartbeat, even from
+//! members that its predecessor removed.
 //!
-//! What becomes of started jobs when the right to run ends.
+//! Handling of started jobs when the lease expires.
 //!
-//! A worker that was alone in its group suspends them, since a job that is dropped repeats what it did since its last commit.
-//! They go on if the next assignment has all of them, and no generation lies between in which another worker could have had them.
+//! A lone worker suspends them, because a dropped job repeats all work since its last commit. They
+//! resume if the next assignment includes all of them and no other worker could have owned them in
+//! between.
 //!
-//! A worker among others drops them at once: their successors need the files and connections that they hold.
+//! Any other worker drops them immediately, to release files and connections for their successors.
 
 use super::{Member, Phase, Settings, Synced};
 use crate::Work;
 
-/// The part of a timeout that the worker uses. The rest is for clocks that differ, and for what a job has just begun.
+/// Usable share of a timeout. The rest is a margin for clock drift and in-flight work.
 const USED_PERCENT: u64 = 90;
 
-/// An answer to a heartbeat by which the coordinator still counts the worker as a member.
+/// A heartbeat response that confirms membership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Heartbeat {
     /// No error.
@@ -32,9 +34,9 @@ pub enum Heartbeat {
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Lease {
-    /// When the last request was sent that the coordinator accepted.
+    /// Send time of the last request that the coordinator accepted.
     heard_at: u64,
-    /// When the last request was sent that found the group stable.
+    /// Send time of the last request that found the group stable.
     stable_at: u64,
 }
 
@@ -53,20 +55,21 @@ impl Lease {
 /// Jobs neither run nor stop until the next assignment.
 #[derive(Debug)]
 pub(super) struct Suspension {
-    /// The last generation whose assignment the worker got, and what it owned then.
+    /// The last assigned generation and the jobs owned in it.
     generation: i32,
     owned: Work,
-    /// The group had no members just before the last JoinGroup. That state has a generation of its own.
+    /// Whether the group was empty just before the last JoinGroup. Becoming empty bumps the
+    /// generation.
     was_empty: bool,
-    /// The worker has assigned since, so what it gets is not its last assignment again.
+    /// Whether the worker has since computed an assignment, so the next one is not a replay.
     pub(super) has_assigned: bool,
 }
 
 impl Member {
-    /// The coordinator has answered a heartbeat. `sent_at` was read from the clock before the request was sent.
+    /// Handles a heartbeat response. `sent_at` must be taken before sending the request.
     pub fn heartbeat_answered(&mut self, answer: Heartbeat, sent_at: u64, now: u64) {
         let sent_at = if planted!(self, LeaseFromAnswer) { now } else { sent_at };
-        // A coordinator that waits for this member's SyncGroup also answers without an error.
+        // A coordinator awaiting this member's SyncGroup also returns no error.
         let is_stable = (answer == Heartbeat::Accepted && self.phase == Phase::Stable)
             || planted!(self, RebalanceTimeoutIgnored);
         let Some(generation) = &mut self.generation else { return };
@@ -80,13 +83,14 @@ impl Member {
         }
     }
 
-    /// Jobs may poll, write and commit before this time, and not at all with `None`. Any event may change it.
+    /// Returns the time until which jobs may poll, write and commit, or `None` if they may not. Any
+    /// event can change it.
     pub fn may_run_until(&self) -> Option<u64> {
         let generation = self.generation.as_ref()?;
         (!self.must_drop_jobs()).then(|| generation.lease.end(&self.settings))
     }
 
-    /// Whether jobs may poll, write and commit now.
+    /// Returns whether jobs may poll, write and commit now.
     pub fn may_run(&self, now: u64) -> bool {
         self.may_run_until().is_some_and(|until| now < until)
     }
@@ -101,35 +105,36 @@ impl Member {
         }
     }
 
-    /// Others may from now on get what is started here and not owned: nothing runs until that has stopped.
+    /// Marks started jobs that are no longer owned and may be reassigned. Nothing runs until they
+    /// stop.
     pub(super) fn mark_leftovers(&mut self) {
         self.leftovers.extend(self.started_but_not_owned().cloned().collect::<Vec<_>>());
     }
 
-    /// Whether the worker keeps jobs that may not run now, but may go on later.
+    /// Returns whether the worker holds suspended jobs that may resume later.
     pub fn is_suspended(&self) -> bool {
         self.suspension.is_some()
     }
 
-    /// Whether every started job must end where it stands: it will never be allowed to run again.
+    /// Returns whether all started jobs must be aborted because they can never resume.
     pub fn must_drop_jobs(&self) -> bool {
         !self.leftovers.is_empty() && !planted!(self, LeftoversRun)
     }
 
-    /// The coordinator has described the group to a suspended worker that is about to send JoinGroup.
+    /// Reports the group's state to a suspended member just before JoinGroup.
     pub fn group_described(&mut self, is_empty: bool) {
         if let Some(suspension) = &mut self.suspension {
             suspension.was_empty = is_empty;
         }
     }
 
-    /// The worker's session has ended, or may have. It joins again.
+    /// Reports that the session has or may have expired. The worker rejoins.
     pub fn expelled(&mut self) {
         self.suspend_or_drop();
         self.forget_generation();
     }
 
-    /// The worker has left the group, was refused, or was replaced by another one.
+    /// Reports that the worker left the group, was rejected, or was replaced.
     pub fn lost(&mut self) {
         self.drop_jobs();
         self.forget_generation();
@@ -165,7 +170,7 @@ impl Member {
     pub(super) fn resume_or_drop(&mut self, synced: &Synced<'_>) {
         let Some(mut suspension) = self.suspension.take() else { return };
         let step = synced.generation.checked_sub(suspension.generation);
-        // A static member that comes back to its own generation is sent only what was new in it.
+        // A static member that rejoins the same generation receives only that generation's delta.
         let is_same = (step == Some(0) && synced.is_leader && !suspension.has_assigned)
             || planted!(self, ResumedWithoutProof);
         if is_same {

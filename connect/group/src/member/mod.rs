@@ -1,26 +1,28 @@
 //! One worker's membership as a state machine.
 //!
-//! The worker reports events, calls [`Member::poll`] after each and at [`Member::next_deadline`], and carries out the
-//! [`Action`]s. JoinGroup, SyncGroup and heartbeats are the group client's, which calls in this order:
+//! The worker reports events, calls [`Member::poll`] after each and at [`Member::next_deadline`],
+//! and performs the [`Action`]s. The group client handles JoinGroup, SyncGroup and heartbeats, and
+//! makes these calls in order:
 //!
 //! | the group client | calls |
 //! |---|---|
-//! | is about to join again | [`Member::prepare_join`], then waits for [`Member::may_join`] while heartbeats go on |
+//! | is about to rejoin | [`Member::prepare_join`], then waits for [`Member::may_join`] while heartbeats continue |
 //! | is about to send JoinGroup | [`Member::group_described`], if [`Member::is_suspended`] |
-//! | sends JoinGroup | [`Member::protocols`]; heartbeats go on if [`Member::keeps_while_joining`] |
+//! | sends JoinGroup | [`Member::protocols`]; heartbeats continue if [`Member::keeps_while_joining`] |
 //! | leads the generation | [`Member::assign`] |
-//! | has the answer to SyncGroup | [`Member::assigned`] |
+//! | receives the SyncGroup response | [`Member::assigned`] |
 //! | is about to send a heartbeat | [`Member::is_alive`], and leaves the group for as long as that is false |
-//! | has the answer to a heartbeat | [`Member::heartbeat_answered`] |
+//! | receives a heartbeat response | [`Member::heartbeat_answered`] |
 //! | is out of the group | [`Member::expelled`] or [`Member::lost`] |
 //!
-//! Every job asks [`Member::may_run_until`] before it polls, writes or commits, also while it stops.
+//! Every job checks [`Member::may_run_until`] before it polls, writes or commits, even while
+//! stopping.
 //!
-//! From one generation to the next: what the member says, and what it is assigned.
+//! Joining a generation and applying its assignment.
 //!
-//! What the member sends to all workers when it leads a generation.
+//! The leader's side of a rebalance.
 //!
-//! What the worker has to do next.
+//! Outputs of the member state machine.
 
 mod lease;
 
@@ -33,7 +35,7 @@ use crate::{Assignment, Job, Protocol, WireError, Work, WorkerState, wire};
 
 pub use lease::Heartbeat;
 
-/// What a worker's config says about its membership.
+/// A worker's group membership settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// The advertised REST address, such as `http://10.0.0.1:8083/`.
@@ -42,39 +44,41 @@ pub struct Settings {
     pub protocol: Protocol,
     /// `session.timeout.ms`, as sent in JoinGroup.
     pub session_timeout_ms: u32,
-    /// `rebalance.timeout.ms`, as sent in JoinGroup. Jobs stop when a rebalance takes nearly so long, and one that waits for
-    /// a dead worker takes a session timeout: this should be well above that.
+    /// `rebalance.timeout.ms`, as sent in JoinGroup. Jobs stop when a rebalance nears this timeout.
+    /// Set it well above the session timeout, which is how long a rebalance waits for a dead
+    /// worker.
     pub rebalance_timeout_ms: u32,
     /// `scheduled.rebalance.max.delay.ms`
     pub max_delay_ms: u32,
-    /// A worker that has not read the configs of its assignment after so long leaves the group until it has.
+    /// Timeout for reading an assignment's configs, after which the worker leaves the group until
+    /// it catches up.
     pub catch_up_timeout_ms: u32,
-    /// Whether the worker joins with a `group.instance.id`. The coordinator then lets a new process replace the old one
-    /// at once, so the id must be one that two living processes cannot have.
+    /// Whether the worker has a `group.instance.id`. A new process then replaces the old one
+    /// immediately, so two live processes must never share the ID.
     pub is_static: bool,
 }
 
-/// Where the member is between two generations.
+/// The member's rebalance state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
-    /// It is about to join, or its JoinGroup or SyncGroup is under way.
+    /// About to join, or JoinGroup or SyncGroup is in flight.
     Joining,
-    /// It has the assignment of its generation.
+    /// Holds the current generation's assignment.
     Stable,
-    /// It is out of the group until it has read the config topic again.
+    /// Out of the group until it has reread the config topic.
     Behind { has_read: bool },
 }
 
-/// The last generation whose assignment the member got.
+/// The last generation in which the member received an assignment.
 #[derive(Debug)]
 struct Generation {
     id: i32,
     protocol: Protocol,
     is_leader: bool,
-    /// Without its jobs.
+    /// The assignment, with its job lists removed.
     assignment: Assignment,
     assigned_at: u64,
-    /// The assignment itself calls for another round.
+    /// The assignment requires another rebalance.
     needs_rejoin: bool,
     /// The coordinator may have repeated the assignment of an earlier membership.
     may_be_old: bool,
@@ -91,21 +95,21 @@ struct Configs {
     changed_at: i64,
 }
 
-/// See the [module](self).
+/// A worker's group membership. See the [module](self) documentation.
 #[derive(Debug)]
 pub struct Member {
     settings: Settings,
     configs: Configs,
     phase: Phase,
     generation: Option<Generation>,
-    /// What the group has given to this worker.
+    /// Jobs assigned to this worker.
     owned: Work,
     /// Started, and not asked to stop.
     running: Work,
     stopping: Work,
-    /// Started jobs that other workers may have by now.
+    /// Started jobs that may have been reassigned.
     leftovers: Work,
-    /// No other worker was in the last generation that this one has assigned.
+    /// Whether this worker was the only member of the last generation it led.
     is_alone: bool,
     jobs_of_others: Option<Arc<Work>>,
     suspension: Option<Suspension>,
@@ -114,7 +118,7 @@ pub struct Member {
     pub(crate) planted: Option<crate::Planted>,
 }
 
-/// The answer to SyncGroup.
+/// A SyncGroup response.
 #[derive(Clone, Copy, Debug)]
 pub struct Synced<'a> {
     pub generation: i32,
@@ -122,7 +126,7 @@ pub struct Synced<'a> {
     /// Whether JoinGroup named this member as the leader.
     pub is_leader: bool,
     pub assignment: &'a [u8],
-    /// Read from the clock before SyncGroup was sent. An earlier time, such as that of JoinGroup, is safe too.
+    /// A time taken before SyncGroup was sent. An earlier time, such as JoinGroup's, is also safe.
     pub sent_at: u64,
 }
 
@@ -141,24 +145,24 @@ fn worker(state: WorkerState) -> Worker {
     Worker { url: state.url, owned }
 }
 
-/// What the worker has to do.
+/// An action that the worker must perform.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// Start these, by the configs last reported with [`Member::config_read`].
+    /// Start these jobs with the configs last reported to [`Member::config_read`].
     Start(Work),
-    /// Stop these, and report each with [`Member::stopped`].
+    /// Stop these jobs and report each with [`Member::stopped`].
     Stop(Work),
-    /// Read the config topic to its end: the assignment is by configs that the worker has not seen.
+    /// Read the config topic to the end, because the assignment is based on newer configs.
     ReadConfigs,
-    /// Ask the group client to join again.
+    /// Ask the group client to rejoin.
     Rejoin,
 }
 
 impl Member {
-    /// A worker that has not joined yet.
+    /// Creates a member that has not joined yet.
     ///
     /// # Errors
-    /// The URL is too long.
+    /// If the URL is too long.
     pub fn new(settings: Settings) -> Result<Member, WireError> {
         if settings.url.len() > wire::MAX_STRING_BYTES {
             return Err(WireError::TooLarge("the worker's URL"));
@@ -181,10 +185,10 @@ impl Member {
         })
     }
 
-    /// The worker has read the config topic, and `work` is every connector and task in it. As in Kafka Connect, `offset`
-    /// is one more than that of the last record read, and -1 before the first.
+    /// Reports all connectors and tasks read from the config topic. As in Kafka Connect, `offset`
+    /// is the last record's offset plus one, or -1 before the first.
     ///
-    /// A job whose config has changed stays where it is: the worker restarts it without the group.
+    /// A config change does not move a job. The worker restarts it without a rebalance.
     pub fn config_read(&mut self, offset: i64, mut work: Work) {
         work.retain(wire::is_encodable);
         if work != self.configs.work {
@@ -197,49 +201,49 @@ impl Member {
         }
     }
 
-    /// A job of an [`Action::Stop`] has ended, or was cancelled so that it can do nothing more. A job that fails by
-    /// itself stays this worker's, and is not reported.
+    /// Reports that a job from [`Action::Stop`] has stopped or been fully cancelled. Do not report
+    /// failed jobs, which remain assigned.
     pub fn stopped(&mut self, job: &Job) {
         self.stopping.remove(job);
         self.leftovers.remove(job);
     }
 
-    /// What the group has given to this worker, whether it runs already or not.
+    /// Returns the jobs assigned to this worker, running or not.
     pub fn owned(&self) -> &Work {
         &self.owned
     }
 
-    /// The generation of the last assignment.
+    /// Returns the generation of the last assignment.
     pub fn generation(&self) -> Option<i32> {
         self.generation.as_ref().map(|generation| generation.id)
     }
 
-    /// The protocol of the last assignment.
+    /// Returns the protocol of the last assignment.
     pub fn protocol(&self) -> Option<Protocol> {
         self.generation.as_ref().map(|generation| generation.protocol)
     }
 
-    /// Whether this worker leads, and no other can.
+    /// Returns whether this worker is guaranteed to be the only leader.
     pub fn is_leader(&self, now: u64) -> bool {
         self.generation.as_ref().is_some_and(|g| g.is_leader && now < g.lease.end(&self.settings))
     }
 
-    /// Where requests for the leader go.
+    /// Returns the leader's REST URL.
     pub fn leader_url(&self) -> Option<&str> {
         self.generation.as_ref().map(|generation| generation.assignment.leader_url.as_str())
     }
 
-    /// Whether the worker has yet to read the configs that its assignment was made by.
+    /// Returns whether the worker has yet to read its assignment's configs.
     fn is_behind(&self) -> bool {
         self.generation.as_ref().is_some_and(|g| self.configs.offset < g.assignment.config_offset)
     }
 
-    /// Whether the generation's assignment cannot be the last one.
+    /// Returns whether another rebalance is needed.
     fn is_outdated(&self, generation: &Generation) -> bool {
         generation.needs_rejoin || self.configs.changed_at > generation.assignment.config_offset
     }
 
-    /// A rebalance begins. Under the eager protocol the worker gives up all its jobs.
+    /// Starts a rebalance. Under the eager protocol, this revokes all jobs.
     pub fn prepare_join(&mut self) {
         if self.phase == Phase::Stable {
             self.phase = Phase::Joining;
@@ -249,12 +253,12 @@ impl Member {
         }
     }
 
-    /// Whether everything has stopped that the worker is about to give up.
+    /// Returns whether all revoked jobs have stopped.
     pub fn may_join(&self) -> bool {
         self.started_but_not_owned().next().is_none() || planted!(self, JoinBeforeStopped)
     }
 
-    /// Whether jobs run on during a rebalance.
+    /// Returns whether jobs keep running during a rebalance.
     pub fn keeps_while_joining(&self) -> bool {
         self.protocol().is_some_and(Protocol::is_cooperative)
     }
@@ -264,14 +268,14 @@ impl Member {
         started.filter(|job| !self.owned.contains(job) && !self.is_suspended())
     }
 
-    /// The protocols for a JoinGroup that is sent now, best first, each with the worker's state.
+    /// Returns the JoinGroup protocols in order of preference, each with the worker's state.
     pub fn protocols(&mut self) -> Vec<(Protocol, Vec<u8>)> {
         self.prepare_join();
         if !planted!(self, JoinBeforeStopped) {
             self.mark_leftovers();
         }
         if !self.is_behind() {
-            // A leader of Kafka's that never saw a deleted job does not revoke it.
+            // A Java leader does not revoke a deleted job that it never saw.
             let sets = [&self.configs.work, &self.running, &self.stopping];
             self.owned.retain(|job| sets.iter().any(|set| set.contains(job)));
         }
@@ -285,10 +289,11 @@ impl Member {
         self.settings.protocol.offered().filter_map(offer).collect()
     }
 
-    /// A generation has begun.
+    /// Applies a new generation's assignment.
     ///
     /// # Errors
-    /// The assignment cannot be read. The worker then has nothing, and should join again after a while.
+    /// If the assignment cannot be decoded. The worker then owns nothing and should rejoin after a
+    /// backoff.
     pub fn assigned(&mut self, synced: Synced<'_>, now: u64) -> Result<(), WireError> {
         let mut assignment = Assignment::decode(synced.assignment).inspect_err(|_| self.lost())?;
         self.check_lease(now);
@@ -307,7 +312,7 @@ impl Member {
             self.jobs_of_others = None;
             self.assignor.forget();
         }
-        // A static member that comes back is sent its last assignment again, which holds only what was new then.
+        // A returning static member receives its last assignment again, which is only a delta.
         let may_be_old = self.settings.is_static && self.generation.is_none();
         let needs_rejoin = may_be_old
             || (assignment.failed && synced.is_leader)
@@ -328,15 +333,16 @@ impl Member {
         Ok(())
     }
 
-    /// Assigns as the leader. Takes every member's id and state, and returns ids and assignments. A member whose state cannot be
-    /// read is no Connect worker, and is left out.
+    /// Computes each member's assignment from its ID and state. Members with undecodable state are
+    /// not Connect workers and are skipped.
     ///
-    /// The assignments fail, so that all workers read the config topic and join again, if another worker has read further than the
-    /// leader. If the others would have no key to sign their requests with, nothing changes and only the leader's own assignment fails:
-    /// Kafka's workers wait for the config topic, or leave, only after an assignment that has not failed.
+    /// If another worker has read further than the leader, all assignments fail, so that workers
+    /// read the config topic and rejoin. If the others would lack a session key, nothing changes
+    /// and only the leader's assignment fails, because Java workers wait for the config topic, or
+    /// leave, only after a successful assignment.
     ///
     /// # Errors
-    /// An assignment is too large for the protocol.
+    /// If an assignment is too large to encode.
     pub fn assign<'a>(
         &mut self,
         Rebalance { protocol, leader, has_session_key }: Rebalance<'_>,
@@ -383,13 +389,14 @@ impl Member {
         ids.into_iter().zip(changes).map(encode).collect()
     }
 
-    /// The jobs that other workers may be running: what they had when they last joined, and what they got then. A job is among
-    /// them until its worker has stopped it and joined again. Only a leader that has assigned knows them.
+    /// Returns the jobs that other workers may be running: those they claimed or received at their
+    /// last join. A job remains until its worker stops it and rejoins. Returns `None` unless this
+    /// member has assigned as leader.
     pub fn jobs_of_others(&self) -> Option<&Arc<Work>> {
         self.jobs_of_others.as_ref()
     }
 
-    /// What follows from the events so far, and from the time. Returns each action once.
+    /// Returns the actions due at `now`. Each action is returned once.
     pub fn poll(&mut self, now: u64) -> Vec<Action> {
         let mut actions = Vec::new();
         self.check_lease(now);
@@ -415,7 +422,7 @@ impl Member {
         actions
     }
 
-    /// When [`Member::poll`] may have something to do although nothing has happened. Always after `now`.
+    /// Returns when to call [`Member::poll`] if no event occurs. Always after `now`.
     pub fn next_deadline(&self, now: u64) -> Option<u64> {
         let generation = self.generation.as_ref()?;
         let lease_end = generation.lease.end(&self.settings);
@@ -423,18 +430,19 @@ impl Member {
         deadlines.into_iter().flatten().filter(|deadline| *deadline > now).min()
     }
 
-    /// False while the worker stays out of the group because it cannot read the config topic. All its jobs have stopped.
+    /// Returns `false` while the worker stays out of the group because it cannot read the config
+    /// topic. All its jobs have stopped by then.
     pub fn is_alive(&self) -> bool {
         !matches!(self.phase, Phase::Behind { .. })
     }
 
-    /// The offset of the config topic that the worker is waiting to read.
+    /// Returns the config topic offset that the worker is waiting to reach.
     pub fn awaited_offset(&self) -> Option<i64> {
         let generation = self.generation.as_ref().filter(|_| self.must_catch_up())?;
         Some(generation.assignment.config_offset)
     }
 
-    /// An assignment that may be an old one may also be by a config topic that has been deleted since.
+    /// A possibly stale assignment may refer to a config topic that has since been deleted.
     fn must_catch_up(&self) -> bool {
         self.is_behind() && self.generation.as_ref().is_some_and(|g| !g.may_be_old)
     }
@@ -474,7 +482,7 @@ impl Member {
         }
     }
 
-    /// When the leader assigns what it holds back. Its JoinGroup makes the others join.
+    /// Returns when the leader assigns delayed jobs. Its JoinGroup triggers the rebalance.
     fn delay_end(&self, generation: &Generation) -> Option<u64> {
         let delay_ms = generation.assignment.delay_ms;
         (generation.is_leader && delay_ms > 0 && !planted!(self, DelayNeverEnds))

@@ -12,7 +12,7 @@ const LIST: &str = "the list of connectors and tasks";
 const NAME: &str = "a connector's name";
 const NUMBER: &str = "a task's number";
 
-/// Whether the format has room for this job's name and number.
+/// Returns whether the job's name and task number fit the format.
 pub(crate) fn is_encodable(job: &Job) -> bool {
     job.connector().len() <= MAX_STRING_BYTES && number(job).is_ok()
 }
@@ -37,7 +37,7 @@ pub(super) fn write(out: &mut Writer, work: &Work) -> Result<(), WireError> {
     for job in work {
         numbers.entry(job.connector()).or_default().push(number(job)?);
     }
-    // Kafka's order: first the connectors that are in the list themselves.
+    // As in Kafka, entries that include the connector job come first.
     let mut connectors: Vec<_> = numbers.into_iter().collect();
     connectors.sort_by_key(|(_, numbers)| numbers.first() != Some(&CONNECTOR));
     out.length(connectors.len(), LIST)?;

@@ -1,4 +1,4 @@
-//! The bytes that workers exchange through the coordinator.
+//! Payloads that workers exchange through the coordinator.
 //!
 //! ```text
 //! worker state  version:i16 url:string config-offset:i64                                       from v1: assignment:bytes?
@@ -6,7 +6,7 @@
 //! jobs          [connector:string [task:i32]], where task -1 is the connector itself
 //! ```
 //!
-//! Fields of later versions come at the end, so readers take any version, and ignore what follows the fields they know.
+//! Newer versions only append fields, so readers accept any version and ignore trailing data.
 
 mod jobs;
 mod primitives;
@@ -15,17 +15,18 @@ use crate::{Protocol, Work};
 pub(crate) use jobs::is_encodable;
 use primitives::{Reader, Writer};
 
-/// Most connectors and tasks in one list.
+/// Maximum number of connectors and tasks in a list.
 pub const MAX_JOBS: usize = 1_000_000;
-/// Most bytes of names in one list, each job counting its connector's name: bounds the memory that a short message can take.
+/// Maximum total size of connector names in a list, counted per job. Bounds the memory that a short
+/// message can expand to.
 pub const MAX_NAME_BYTES: usize = 128 << 20;
-/// Longest name or URL.
+/// Maximum length of a name or URL.
 pub const MAX_STRING_BYTES: usize = i16::MAX as usize;
 
 const NO_ERROR: i16 = 0;
 const CONFIG_MISMATCH: i16 = 1;
 
-/// Why bytes cannot be read or written.
+/// An encoding or decoding error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WireError {
     #[error("the message ends inside {0}")]
@@ -38,18 +39,19 @@ pub enum WireError {
     TooLarge(&'static str),
 }
 
-/// What a worker says when it joins.
+/// The metadata that a worker sends in JoinGroup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WorkerState {
-    /// Its advertised REST address.
+    /// The advertised REST address.
     pub url: String,
-    /// How far it has read the config topic.
+    /// The worker's position in the config topic.
     pub config_offset: i64,
-    /// Its last assignment, with all that it has in [`Assignment::assigned`]. Not sent under [`Protocol::Eager`].
+    /// The last assignment, with all owned jobs in [`Assignment::assigned`]. Not sent under
+    /// [`Protocol::Eager`].
     pub assignment: Option<Assignment>,
 }
 
-/// What the leader answers one worker.
+/// The leader's assignment for one worker.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Assignment {
     /// The leader has not read as far as `config_offset`, and has assigned nothing.
@@ -57,19 +59,19 @@ pub struct Assignment {
     /// The leader's member id.
     pub leader: String,
     pub leader_url: String,
-    /// How far a worker must have read the config topic to start these jobs.
+    /// The config topic offset that a worker must reach before starting these jobs.
     pub config_offset: i64,
-    /// Under [`Protocol::Eager`] all the worker's jobs, else those that it gets in addition.
+    /// All of the worker's jobs under [`Protocol::Eager`], otherwise only the new ones.
     pub assigned: Work,
-    /// What the worker must stop.
+    /// Jobs that the worker must stop.
     pub revoked: Work,
-    /// The leader holds jobs back for a missing worker, and rebalances again after so long.
+    /// Time until the leader rebalances jobs reserved for a missing worker.
     pub delay_ms: u32,
 }
 
 impl WorkerState {
     /// # Errors
-    /// Something is too large for the format.
+    /// If a field is too large to encode.
     pub fn encode(&self, protocol: Protocol) -> Result<Vec<u8>, WireError> {
         let mut out = Writer::default();
         out.i16(protocol.version());
@@ -83,7 +85,7 @@ impl WorkerState {
     }
 
     /// # Errors
-    /// The bytes are no worker state.
+    /// If the bytes are not a valid worker state.
     pub fn decode(bytes: &[u8]) -> Result<WorkerState, WireError> {
         let mut input = Reader::versioned(bytes)?;
         let url = input.string("the worker's URL")?.to_owned();
@@ -97,7 +99,7 @@ impl WorkerState {
 
 impl Assignment {
     /// # Errors
-    /// Something is too large for the format.
+    /// If a field is too large to encode.
     pub fn encode(&self, protocol: Protocol) -> Result<Vec<u8>, WireError> {
         let mut out = Writer::default();
         out.i16(protocol.version());
@@ -114,7 +116,7 @@ impl Assignment {
     }
 
     /// # Errors
-    /// The bytes are no assignment.
+    /// If the bytes are not a valid assignment.
     pub fn decode(bytes: &[u8]) -> Result<Assignment, WireError> {
         let mut input = Reader::versioned(bytes)?;
         Ok(Assignment {

@@ -54,7 +54,7 @@ impl Writer {
 pub(super) struct Reader<'a>(&'a [u8]);
 
 impl<'a> Reader<'a> {
-    /// Reads on behind the version that every message begins with.
+    /// Creates a reader positioned after the version header.
     pub(super) fn versioned(bytes: &'a [u8]) -> Result<Self, WireError> {
         let mut reader = Reader(bytes);
         if reader.i16("the version")? < 0 {

@@ -5,7 +5,7 @@ use crate::group::{DELAY_MS, Group, assigned, revoked};
 use crate::{connectors, work};
 
 #[test]
-fn the_eager_leader_deals_out_connectors_and_then_tasks() {
+fn eager_assigns_connectors_then_tasks_round_robin() {
     let workers = ["w0", "w1"].map(|url| Worker { url: url.into(), owned: work("") });
     let mut assignor = Assignor::new(DELAY_MS);
     let round = assignor.assign(Protocol::Eager, &work("a b c a-0 b-0 b-1"), &workers, 0);
@@ -44,7 +44,7 @@ fn jobs_wait_for_a_missing_worker_until_the_delay_is_over() {
 }
 
 #[test]
-fn without_a_delay_or_a_memory_jobs_move_at_once() {
+fn jobs_move_immediately_without_delay_or_leader_state() {
     for has_delay in [false, true] {
         let mut group = Group::new(connectors(3, 3), 3);
         group.assignor = Assignor::new(if has_delay { DELAY_MS } else { 0 });
@@ -70,7 +70,7 @@ fn a_restarted_worker_gets_its_jobs_back_without_waiting() {
 }
 
 #[test]
-fn each_missing_worker_has_a_delay_of_its_own() {
+fn tracks_delay_per_missing_worker() {
     let mut group = Group::new(connectors(3, 3), 3);
     group.workers.pop();
     group.round();
@@ -96,7 +96,7 @@ fn deleted_jobs_and_duplicates_are_revoked_by_a_leader_that_never_saw_them() {
 }
 
 #[test]
-fn ten_thousand_tasks_are_shared() {
+fn distributes_ten_thousand_tasks() {
     let mut group = Group::new(connectors(100, 100), 19);
     group.join("new");
     assert_eq!(revoked(&group.round()), 5 + 500);

@@ -1,4 +1,4 @@
-//! Groups in any state, from seeds.
+//! Seeded tests with random group states.
 
 use connect_group::{Job, Work};
 use fastrand::Rng;
@@ -15,7 +15,7 @@ fn random_work(random: &mut Rng) -> Work {
     work
 }
 
-/// The fewest jobs that workers with these counts must give up, for `total` jobs to be balanced.
+/// Returns the minimum number of revocations needed to balance `total` jobs.
 fn fewest_moves(mut counts: Vec<usize>, total: usize) -> usize {
     counts.sort_by(|a, b| b.cmp(a));
     let share = |rank| total / counts.len() + usize::from(rank < total % counts.len());
@@ -23,7 +23,7 @@ fn fewest_moves(mut counts: Vec<usize>, total: usize) -> usize {
 }
 
 #[test]
-fn whatever_has_happened_two_rounds_after_the_delay_are_enough() {
+fn converges_within_two_rounds_after_delay() {
     for seed in 0..SEEDS {
         let mut random = Rng::with_seed(seed);
         let mut group = Group::new(random_work(&mut random), random.usize(1..6));
@@ -53,7 +53,7 @@ fn whatever_has_happened_two_rounds_after_the_delay_are_enough() {
 }
 
 #[test]
-fn no_more_is_revoked_than_balance_takes() {
+fn revokes_minimum_needed_for_balance() {
     for seed in 0..SEEDS {
         let mut random = Rng::with_seed(seed);
         let mut group = Group::new(random_work(&mut random), random.usize(1..6));
@@ -74,7 +74,7 @@ fn no_more_is_revoked_than_balance_takes() {
 }
 
 #[test]
-fn the_tasks_of_new_connectors_are_spread_within_one() {
+fn spreads_new_connector_tasks_evenly() {
     for seed in 0..SEEDS {
         let mut random = Rng::with_seed(seed);
         let group = Group::new(random_work(&mut random), random.usize(1..6));

@@ -1,4 +1,4 @@
-//! Workers that do at once what an assignor says.
+//! Simulated workers that apply assignments immediately.
 
 use connect_group::assignor::{Assignor, Round, Worker};
 use connect_group::{Protocol, Work};
@@ -25,7 +25,7 @@ impl Group {
         self.workers.push(Worker { url: url.to_owned(), owned: Work::new() });
     }
 
-    /// One rebalance. Checks that nothing is assigned that anybody has, or twice.
+    /// Runs one rebalance, asserting that no job is assigned twice or while owned.
     pub(crate) fn round(&mut self) -> Round {
         let round =
             self.assignor.assign(Protocol::Sessioned, &self.configured, &self.workers, self.now);
@@ -48,7 +48,7 @@ impl Group {
         self.workers.iter().map(count).collect()
     }
 
-    /// Everything runs once, balanced, and another rebalance changes nothing.
+    /// Asserts that every job runs once and that the assignment is balanced and stable.
     pub(crate) fn assert_done(&mut self) {
         let mut all: Vec<_> = self.workers.iter().flat_map(|worker| &worker.owned).collect();
         all.sort();

@@ -7,7 +7,7 @@ use crate::member::{assignment, claims, running, stopped, sync};
 use crate::work;
 
 #[test]
-fn the_right_to_run_counts_from_when_a_heartbeat_was_sent() {
+fn lease_starts_at_heartbeat_send_time() {
     let mut member = running();
     assert_eq!(member.may_run_until(), Some(9_000));
     member.heartbeat_answered(Accepted, 3_000, 8_000);
@@ -26,7 +26,7 @@ fn heartbeats_do_not_outlast_the_rebalance_timeout() {
 }
 
 #[test]
-fn a_worker_whose_right_has_ended_resumes_only_after_it_has_joined() {
+fn expired_lease_requires_rejoin() {
     let mut member = running();
     member.heartbeat_answered(Accepted, 20_000, 20_001);
     assert_eq!(member.poll(20_001), [Stop(work("a a-0")), Rejoin]);

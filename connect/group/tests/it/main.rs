@@ -1,4 +1,4 @@
-//! The crate through its public interface. Whole groups under faults are in `sim`.
+//! Tests of the public API. See `sim` for whole groups under faults.
 
 mod assignor;
 mod assignor_random;
@@ -19,7 +19,7 @@ fn work(text: &str) -> Work {
     text.split_whitespace().map(job).collect()
 }
 
-/// So many connectors with so many tasks each.
+/// Returns `count` connectors with `tasks` tasks each.
 fn connectors(count: u32, tasks: u32) -> Work {
     let connector = |index| Job::all_of(&format!("c{index}"), tasks).collect::<Vec<_>>();
     (0..count).flat_map(connector).collect()

@@ -50,7 +50,7 @@ pub(crate) fn stopped(member: &mut Member, jobs: &str) {
     work(jobs).iter().for_each(|job| member.stopped(job));
 }
 
-/// What the member says it has when it joins.
+/// Returns the jobs that the member claims when joining.
 pub(crate) fn claims(member: &mut Member) -> Work {
     let state = WorkerState::decode(&member.protocols()[0].1).unwrap();
     state.assignment.unwrap_or_default().assigned
@@ -84,7 +84,7 @@ fn an_eager_worker_stops_everything_before_it_joins() {
 }
 
 #[test]
-fn only_new_or_deleted_jobs_make_a_worker_join_again() {
+fn rejoins_only_for_new_or_deleted_jobs() {
     let mut member = running();
     member.config_read(OFFSET + 1, work("a a-0 a-1"));
     assert_eq!(member.poll(1), []);
@@ -116,7 +116,7 @@ fn a_worker_catches_up_before_it_starts_and_leaves_if_it_cannot() {
 }
 
 #[test]
-fn a_leader_that_is_behind_assigns_nothing_and_tries_again_when_it_has_caught_up() {
+fn lagging_leader_assigns_nothing_until_caught_up() {
     let mut leader = new_member(settings());
     let own = leader.protocols().remove(0).1;
     let ahead = WorkerState { url: "http://other/".into(), config_offset: 9, assignment: None };
@@ -134,7 +134,7 @@ fn a_leader_that_is_behind_assigns_nothing_and_tries_again_when_it_has_caught_up
 }
 
 #[test]
-fn the_leader_joins_again_when_the_delay_is_over() {
+fn leader_rejoins_when_delay_expires() {
     let mut leader = new_member(settings());
     let delayed = Assignment { delay_ms: 700, ..assignment("", "") };
     sync_as(&mut leader, Protocol::Sessioned, true, delayed, 100);
@@ -143,7 +143,7 @@ fn the_leader_joins_again_when_the_delay_is_over() {
 }
 
 #[test]
-fn a_static_member_does_not_take_its_first_assignment_for_complete() {
+fn static_member_treats_first_assignment_as_incomplete() {
     let mut member = new_member(Settings { is_static: true, ..settings() });
     sync(&mut member, assignment("a", ""), 0);
     assert_eq!(member.poll(0), [Start(work("a")), Rejoin]);
@@ -158,7 +158,7 @@ fn a_static_member_does_not_wait_for_the_configs_of_an_old_assignment() {
     assert_eq!((member.poll(0), member.awaited_offset()), (vec![Rejoin], None));
 }
 
-/// What the leader sends to another worker that has joined with `owned`.
+/// Returns the assignment for another worker that joined with `owned`.
 fn assign_beside(leader: &mut Member, rebalance: Rebalance<'_>, owned: &str) -> Assignment {
     assign_both(leader, rebalance, owned).1
 }
@@ -178,7 +178,7 @@ fn assign_both(
 }
 
 #[test]
-fn other_workers_get_no_jobs_without_a_session_key_if_their_protocol_needs_one() {
+fn followers_get_no_jobs_without_required_session_key() {
     let mut leader = new_member(settings());
     leader.config_read(OFFSET, work("a a-0 a-1"));
     let (own, other) = assign_both(&mut leader, led_by_me(false), "");

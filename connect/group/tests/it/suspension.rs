@@ -1,4 +1,4 @@
-//! A worker that is alone, and whose right to run ends.
+//! Lease expiry on a lone worker.
 
 use connect_group::Action::{Rejoin, Start, Stop};
 use connect_group::{Member, Protocol, Settings, Synced};
@@ -22,7 +22,7 @@ fn lead_alone(member: &mut Member, generation: i32, now: u64) {
     sync(member, generation, true, &sent[0].1, now);
 }
 
-/// Its last generation is 5.
+/// Returns a suspended member whose last generation is 5.
 fn suspended() -> Member {
     let mut member = new_member(Settings { is_static: true, ..settings() });
     lead_alone(&mut member, 4, 0);
@@ -34,7 +34,7 @@ fn suspended() -> Member {
 }
 
 #[test]
-fn jobs_go_on_only_if_no_generation_with_members_was_missed() {
+fn jobs_resume_only_if_no_nonempty_generation_was_missed() {
     let cases =
         [(6, false, true), (7, true, true), (7, false, false), (8, true, false), (5, false, false)];
     for (generation, was_empty, goes_on) in cases {
@@ -49,7 +49,7 @@ fn jobs_go_on_only_if_no_generation_with_members_was_missed() {
 }
 
 #[test]
-fn jobs_go_on_when_the_coordinator_still_has_their_generation() {
+fn jobs_resume_in_same_generation() {
     let mut member = suspended();
     member.expelled();
     member.protocols();

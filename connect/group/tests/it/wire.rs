@@ -1,4 +1,5 @@
-//! The bytes in `KAFKA_*` were written by `ConnectProtocol` and `IncrementalCooperativeConnectProtocol` of Kafka 4.3.1.
+//! The bytes in `KAFKA_*` were written by `ConnectProtocol` and
+//! `IncrementalCooperativeConnectProtocol` of Kafka 4.3.1.
 
 use connect_group::wire::{MAX_JOBS, MAX_STRING_BYTES};
 use connect_group::{Assignment, Job, Protocol, TaskId, WireError, Work, WorkerState};
@@ -49,7 +50,7 @@ fn assert_assignment(assignment: Assignment, protocol: Protocol, hex: &str) {
 }
 
 #[test]
-fn the_eager_protocol_has_kafkas_bytes() {
+fn eager_encoding_matches_kafka() {
     assert_state(state(42, None), Protocol::Eager, KAFKA_EAGER_STATE);
     let eager = Assignment { revoked: Work::new(), delay_ms: 0, ..assignment() };
     assert_assignment(eager.clone(), Protocol::Eager, KAFKA_EAGER_ASSIGNMENT);
@@ -58,7 +59,7 @@ fn the_eager_protocol_has_kafkas_bytes() {
 }
 
 #[test]
-fn the_cooperative_protocols_have_kafkas_bytes() {
+fn cooperative_encoding_matches_kafka() {
     for (protocol, version) in [(Protocol::Compatible, "0001"), (Protocol::Sessioned, "0002")] {
         let assigned = format!("{version}{KAFKA_ASSIGNMENT}");
         assert_assignment(assignment(), protocol, &assigned);
@@ -81,7 +82,7 @@ fn later_versions_and_null_lists_are_read() {
 }
 
 #[test]
-fn what_is_too_large_is_refused() {
+fn rejects_oversized_data() {
     let many = format!("000100000000000000000000000000000000000100016100{:06x}", MAX_JOBS + 1);
     assert!(matches!(Assignment::decode(&bytes(&many)), Err(WireError::TooLarge(_))));
     let long = Job::Connector("x".repeat(MAX_STRING_BYTES + 1));
@@ -123,7 +124,7 @@ fn random_state(random: &mut Rng) -> WorkerState {
 }
 
 #[test]
-fn what_is_written_is_read_back_and_damage_is_an_error_or_another_state() {
+fn round_trips_and_survives_corruption() {
     for seed in 0..1_000 {
         let mut random = Rng::with_seed(seed);
         let state = random_state(&mut random);

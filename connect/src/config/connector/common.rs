@@ -69,7 +69,7 @@ pub(super) fn transforms_def() -> ConfigDef {
         )
 }
 
-/// Longest name of a connector: it is part of keys, of a consumer group and of URLs.
+/// Maximum length of a connector name, which appears in keys, group IDs and URLs.
 const MAX_NAME_BYTES: usize = 200;
 
 fn check_name(name: &str) -> Result<(), String> {

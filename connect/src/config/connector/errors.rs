@@ -1,4 +1,4 @@
-//! The keys that say what becomes of a record that cannot be handled.
+//! Error handling keys.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! The keys that only sources have.
+//! Source-specific keys.
 
 use super::*;
 
@@ -6,7 +6,7 @@ const TOPIC_CREATION: &str = "Topic Creation";
 const EXACTLY_ONCE: &str = "Exactly Once Support";
 const OFFSETS: &str = "offsets.topic";
 
-/// The keys of sources.
+/// Defines the source connector keys.
 pub fn source_def() -> ConfigDef {
     common_def().extend(topic_creation_def()).extend(exactly_once_def())
 }

@@ -41,7 +41,7 @@ fn errors_name_the_line() {
 }
 
 #[test]
-fn a_json_file_that_begins_with_a_comment_is_not_taken_for_properties() {
+fn json_with_leading_comment_is_not_parsed_as_properties() {
     let error = ConnectorFile::parse(Path::new("c.json"), "// mine\n{}".into()).unwrap_err();
     assert!(error.to_string().contains("as JSON: expected value at line 1"), "{error}");
 }

@@ -1,5 +1,5 @@
-//! The keys that name a worker's group and topics, and with which the topics are made: `config.storage.*`, `offset.storage.*`
-//! and `status.storage.*`.
+//! Keys for a worker's group and internal topics: `config.storage.*`, `offset.storage.*` and
+//! `status.storage.*`.
 
 use std::str::FromStr;
 
@@ -20,10 +20,10 @@ pub(crate) const OFFSET_TOPIC: &str = "offset.storage.topic";
 pub(crate) const STATUS_TOPIC: &str = "status.storage.topic";
 pub(crate) const OFFSET_PARTITIONS: &str = "offset.storage.partitions";
 pub(crate) const STATUS_PARTITIONS: &str = "status.storage.partitions";
-/// After each of the prefixes.
+/// Key suffix valid after each prefix.
 pub(crate) const REPLICATION_FACTOR: &str = "replication.factor";
 
-/// Whether a key is passed to the broker. The topics must be compacted, whatever a key says.
+/// Returns whether a key is passed to the broker. Compaction cannot be overridden.
 pub(crate) fn is_topic_config(key: &str) -> bool {
     let own = ["topic", "partitions", REPLICATION_FACTOR, "file.filename", "cleanup.policy"];
     PREFIXES.iter().filter_map(|prefix| key.strip_prefix(prefix)).any(|name| !own.contains(&name))
@@ -51,12 +51,12 @@ impl WorkerConfig {
         Ok(())
     }
 
-    /// Sets the group and the topics from the properties, so that all three topics are made alike: without configs of their
-    /// own, and with one replication factor, that of the last of the config, offset and status topic that has one. Removes
-    /// the keys that say otherwise, and returns them.
+    /// Applies the group and topic properties uniformly to all three topics, without per-topic
+    /// configs. The replication factor is the last one set among the config, offset and status
+    /// topics. Removes and returns conflicting keys.
     ///
     /// # Errors
-    /// When a number is none.
+    /// If a numeric value is invalid.
     pub fn take_uniform_topics(&mut self) -> Result<Vec<String>, ConfigProblem> {
         let properties = self.properties.clone();
         self.set_group(&properties)?;
@@ -84,7 +84,7 @@ fn number<N: FromStr>(properties: &Config, key: &str) -> Result<Option<N>, Confi
 }
 
 impl WorkerSettings {
-    /// `spec` with the replication factor and the topic's configs that the keys with this prefix give.
+    /// Applies the replication factor and topic configs under `prefix` to `spec`.
     pub(crate) fn topic_spec(&self, prefix: &str, mut spec: TopicSpec) -> TopicSpec {
         for (name, value) in with_prefix(&self.properties, prefix) {
             if name == REPLICATION_FACTOR {

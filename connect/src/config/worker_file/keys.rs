@@ -1,4 +1,4 @@
-//! The keys that say where the cluster is, and where a worker keeps its state. Defaults are Kafka's.
+//! Keys for the cluster address and worker storage. Defaults match Kafka's.
 
 use client::{ClientConfig, SecurityProtocol};
 
@@ -13,7 +13,7 @@ pub(super) const BOOTSTRAP: &str = "bootstrap.servers";
 pub(super) const DEFAULT_BOOTSTRAP: &str = "localhost:9092";
 pub(super) const OFFSET_FILE: &str = "offset.storage.file.filename";
 
-/// The number of replicas of a topic without a key for it.
+/// Default replication factor.
 const DEFAULT_REPLICAS: i16 = 3;
 const DEFAULT_OFFSET_PARTITIONS: i16 = 25;
 const DEFAULT_STATUS_PARTITIONS: i16 = 5;
@@ -51,7 +51,7 @@ pub(super) fn distributed() -> ConfigDef {
         .define(count(STATUS_PARTITIONS, ConfigType::Int, DEFAULT_STATUS_PARTITIONS))
 }
 
-/// Gives a worker the group and the topics of a file that [`distributed`] has checked.
+/// Applies the group and topics of a file validated against [`distributed`].
 pub(super) fn set_group(config: &mut WorkerConfig, file: &Config) -> Result<(), ConfigProblem> {
     config.offset_partitions = DEFAULT_OFFSET_PARTITIONS.into();
     config.status_partitions = DEFAULT_STATUS_PARTITIONS.into();
@@ -59,7 +59,7 @@ pub(super) fn set_group(config: &mut WorkerConfig, file: &Config) -> Result<(), 
     config.set_group(file)
 }
 
-/// The brokers' addresses, without the names of their listeners (`PLAINTEXT://`).
+/// Returns the broker addresses without listener prefixes (`PLAINTEXT://`).
 pub(super) fn bootstrap(parsed: &Parsed, config: &Config) -> Result<String, ConfigProblem> {
     let protocol = config.get("security.protocol").map(|name| SecurityProtocol::named(name));
     let is_plain = matches!(protocol, None | Some(Some(SecurityProtocol::Plaintext)));

@@ -1,6 +1,7 @@
-//! Where the REST API listens, and the URL at which others reach it.
+//! The REST API's listeners and advertised URL.
 //!
-//! A listener without a host is on 127.0.0.1, not on every interface as in Kafka: by default the API is open.
+//! A listener without a host binds to 127.0.0.1, not to all interfaces as in Kafka, because the API
+//! is unauthenticated by default.
 
 use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
 
@@ -9,7 +10,7 @@ use crate::config::worker::ADMIN_LISTENERS;
 use crate::config::{ConfigDef, ConfigKey, ConfigProblem, ConfigType, Parsed, Validator};
 
 const LISTENERS: &str = "listeners";
-/// What Kafka had before `listeners`.
+/// Kafka's legacy predecessor of `listeners`.
 const HOST: &str = "rest.host.name";
 const PORT: &str = "rest.port";
 const DEFAULT_PORT: u16 = 8083;
@@ -21,7 +22,7 @@ pub(super) const NO_TLS: &str = "the REST API requires TLS only with rest.authen
 pub(super) struct Rest {
     pub listen: SocketAddr,
     pub advertised_url: Option<String>,
-    /// The key `admin.listeners` with an address in each listener, if the file has any.
+    /// The `admin.listeners` entry with resolved addresses, if set.
     pub admin_listeners: Option<(String, String)>,
 }
 
@@ -79,7 +80,7 @@ pub(super) fn read(
         _ if listen.ip().is_unspecified() => &machine,
         _ => host,
     });
-    // Port 0 is known only when the worker listens.
+    // With port 0, the actual port is known only after binding.
     let advertised_port = Some(port_of(ADVERTISED_PORT).unwrap_or(port)).filter(|port| *port != 0);
     let advertised_url = advertised_port.map(|port| url(advertised_host, port));
     Ok(Rest { listen, advertised_url, admin_listeners: admin_listeners(parsed)? })
@@ -107,7 +108,7 @@ fn host_and_port<'a>(parsed: &Parsed, listener: &'a str) -> Result<(&'a str, u16
     Ok((host, port.parse().map_err(|_| FORM)?))
 }
 
-/// A protected port has TLS whichever protocol the file names.
+/// A secured port uses TLS regardless of the configured protocol.
 fn check_protocol(parsed: &Parsed, protocol: &str) -> Result<(), &'static str> {
     let authentication = parsed.text(http_login::AUTHENTICATION).unwrap_or_default();
     match protocol.to_ascii_lowercase().as_str() {
@@ -118,7 +119,7 @@ fn check_protocol(parsed: &Parsed, protocol: &str) -> Result<(), &'static str> {
     }
 }
 
-/// The address of a host; of several, one of IPv4, as in Java.
+/// Resolves a host, preferring IPv4 as Java does.
 fn resolve(key: &str, host: &str, port: u16) -> Result<SocketAddr, ConfigProblem> {
     if host.is_empty() {
         return Ok((Ipv4Addr::LOCALHOST, port).into());

@@ -1,8 +1,8 @@
 //! A worker's properties as Kafka's `connect-standalone` and `connect-distributed` read them.
 //!
-//! * `keys`: where the cluster is, and where the worker keeps its state.
+//! * `keys`: cluster address and worker storage.
 //! * `listener`: the addresses of the REST API.
-//! * `unsupported`: keys that are refused, and keys without an effect.
+//! * `unsupported`: rejected and ignored keys.
 
 mod keys;
 mod listener;
@@ -21,12 +21,12 @@ use crate::providers::{Providers, Resolved};
 use crate::runtime::overrides::{policy, security};
 use crate::worker::WorkerConfig;
 
-/// A worker as its file describes it. Relative paths start in the current folder.
+/// A worker configuration file. Paths are relative to the current directory.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct WorkerFile {
     pub config: WorkerConfig,
-    /// What the file says in vain.
+    /// Warnings about ineffective settings.
     pub warnings: Vec<FileProblem>,
 }
 
@@ -37,15 +37,15 @@ enum Mode {
 }
 
 impl WorkerFile {
-    /// The file of a worker in distributed mode. Blocks.
+    /// Reads a distributed worker's file. Blocks.
     ///
     /// # Errors
-    /// When it cannot be read, or has keys that do not work.
+    /// If the file is unreadable or has invalid keys.
     pub fn distributed(path: &Path, plugins: Plugins) -> Result<WorkerFile, FileError> {
         Ok(read(&ConfigFile::read(path)?, plugins, Mode::Distributed)?.0)
     }
 
-    /// The file of a standalone worker, and the path of its offsets. Blocks.
+    /// Reads a standalone worker's file and also returns its offset file path. Blocks.
     ///
     /// # Errors
     /// As [`WorkerFile::distributed`].
@@ -84,7 +84,7 @@ fn read(
     let (Ok(bootstrap), Ok(rest), true) = (bootstrap, rest, problems.is_empty()) else {
         return Err(file.error(hidden.in_problems(problems)));
     };
-    // The worker resolves the references again, and so knows which values it must not show.
+    // The worker resolves references again to learn which values to redact.
     let mut properties = file.config.clone();
     properties.extend(rest.admin_listeners);
     let mut config = WorkerConfig {

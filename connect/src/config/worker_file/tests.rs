@@ -18,7 +18,7 @@ fn standalone(lines: &str) -> WorkerFile {
     WorkerFile::standalone(file.path(), Plugins::builtin()).unwrap().0
 }
 
-/// The worker of a file that begins with these lines; an error without the file's folder.
+/// Loads a file that starts with `lines`. Strips the directory from errors.
 fn distributed(lines: &str) -> Result<WorkerFile, String> {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("w");
@@ -29,7 +29,7 @@ fn distributed(lines: &str) -> Result<WorkerFile, String> {
 }
 
 #[test]
-fn the_cluster_the_group_and_the_topics_are_the_files() {
+fn reads_cluster_group_and_topics() {
     let lines = "bootstrap.servers=PLAINTEXT://a:1, b:2 \noffset.storage.partitions=-1\nproducer.linger.ms=5";
     let WorkerFile { config, warnings } = distributed(&format!("{lines}\n{LOCAL}")).unwrap();
     assert_eq!((config.bootstrap.as_str(), config.group_id.as_str()), ("a:1,b:2", "g"));
@@ -39,7 +39,7 @@ fn the_cluster_the_group_and_the_topics_are_the_files() {
 }
 
 #[test]
-fn an_https_listener_needs_the_clusters_logins() {
+fn https_listener_requires_cluster_authentication() {
     let lines = "listeners=https://127.0.0.1:1\nrest.advertised.listener=HTTPS";
     assert!(distributed(lines).unwrap_err().contains("rest.authentication=cluster"));
     let worker = distributed(&format!("{lines}\nrest.authentication=cluster")).unwrap();
@@ -47,7 +47,7 @@ fn an_https_listener_needs_the_clusters_logins() {
 }
 
 #[test]
-fn a_listener_without_a_host_is_for_this_machine_alone() {
+fn listener_without_host_binds_to_loopback() {
     for (lines, listen, advertised) in [
         ("", "127.0.0.1:8083", "http://127.0.0.1:8083"),
         ("listeners=HTTP://:1", "127.0.0.1:1", "http://127.0.0.1:1"),
@@ -69,7 +69,7 @@ fn a_listener_without_a_host_is_for_this_machine_alone() {
 }
 
 #[test]
-fn what_has_no_effect_gets_a_warning() {
+fn warns_about_ignored_keys() {
     for line in [
         "plugin.path=/a",
         "producer.client.dns.lookup=x",
@@ -82,7 +82,7 @@ fn what_has_no_effect_gets_a_warning() {
 }
 
 #[test]
-fn a_worker_that_others_may_need_and_cannot_reach_gets_a_warning() {
+fn warns_when_unreachable_by_other_workers() {
     let advice = "set listeners=http://0.0.0.0:8083";
     for lines in ["", "listeners=HTTP://:8083", "rest.advertised.host.name=w"] {
         assert_warns(&distributed(lines).unwrap(), advice);
@@ -99,7 +99,7 @@ fn keys_of_the_group_and_its_topics_have_an_effect_only_in_distributed_mode() {
 }
 
 #[test]
-fn what_the_worker_does_anyway_passes() {
+fn accepts_keys_matching_built_in_behavior() {
     let lines = "security.protocol=plaintext\nssl.endpoint.identification.algorithm=\n\
         internal.key.converter=org.apache.kafka.connect.json.JsonConverter\ninternal.key.converter.schemas.enable=false\n\
         producer.partitioner.ignore.keys=false\nconsumer.interceptor.classes=\n\
@@ -108,7 +108,7 @@ fn what_the_worker_does_anyway_passes() {
 }
 
 #[test]
-fn security_that_the_worker_lacks_and_wrong_values_are_refused_with_their_line() {
+fn rejects_unsupported_security_and_invalid_values_with_line() {
     for line in [
         "security.protocol=TLS",
         "consumer.security.protocol=TLS",
@@ -144,7 +144,7 @@ fn security_that_the_worker_lacks_and_wrong_values_are_refused_with_their_line()
 }
 
 #[test]
-fn providers_give_values_that_no_error_shows() {
+fn errors_hide_provider_values() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("good"), "a:1").unwrap();
     std::fs::write(dir.path().join("bad"), "s3cret").unwrap();

@@ -1,7 +1,7 @@
-//! The keys of Kafka's workers that this one does not have.
+//! Unsupported Kafka worker keys.
 //!
-//! A key is refused where a worker without it would be less protected than the file asks, or would read or write other data.
-//! Any other gets a warning. No message repeats a value that may be a secret.
+//! A key is rejected if ignoring it would weaken security or change the data read or written. Other
+//! keys produce a warning. Messages never include potentially secret values.
 
 use client::{ClientSecurity, ConsumerConfig, ProducerConfig};
 
@@ -23,13 +23,13 @@ const PASSED_ON: [&str; 4] =
 const CLIENTS: [&str; 3] = ["producer.", "consumer.", "admin."];
 
 enum Verdict {
-    /// The worker does what the key says.
+    /// The worker already behaves as the key specifies.
     Holds,
     NoEffect(&'static str),
     Refused(String),
 }
 
-/// Looks at each key that `def` does not have, or that `mode` does not use.
+/// Checks each key that `def` does not define or `mode` does not use.
 pub(super) fn check(
     mode: Mode,
     def: &ConfigDef,
@@ -112,7 +112,7 @@ fn verdict(key: &str, value: &str, bootstrap: &str) -> Verdict {
     }
 }
 
-/// A key of the tasks' producers or consumers is checked as a connector's override of it would be.
+/// Validates a producer or consumer key like a connector override.
 fn client_setting(key: &str, value: &str) -> Verdict {
     let (client, name) = key.split_once('.').unwrap_or_default();
     let set = match client {

@@ -1,22 +1,21 @@
-//! Whether a file has changed since it was read to its end, without opening it.
+//! Detects changes to a fully read file without opening it.
 //!
-//! A file that is written is looked at often. The longer nothing has changed, the more seldom: hundreds of idle connectors
-//! must not keep a processor busy.
+//! Polling backs off while a file is idle, so that hundreds of idle connectors use little CPU.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// How long to wait before the next look, at least.
+/// Minimum poll interval.
 pub const SHORTEST_WAIT: Duration = Duration::from_millis(100);
 
-/// How long to wait before the next look at a file that has not changed for long.
+/// Maximum poll interval.
 const LONGEST_WAIT: Duration = Duration::from_secs(1);
 
-/// The wait is this part of the time for which nothing has changed.
+/// The poll interval is the idle time divided by this.
 const PART: u32 = 10;
 
-/// What the file system says of a file; none when there is no such file, or nothing can be known of it.
+/// A fingerprint of file metadata. Empty if the file is missing or inaccessible.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stamp(Option<[u64; 7]>);
 
@@ -37,16 +36,16 @@ impl Stamp {
     }
 }
 
-/// A file that was read to its end, or was not there.
+/// A fully read or missing file.
 #[derive(Clone, Copy, Debug)]
 pub struct Unchanged {
-    /// As it was before that read.
+    /// The stamp taken before the read.
     pub stamp: Stamp,
     pub since: Instant,
 }
 
 impl Unchanged {
-    /// Takes in a read that found nothing new, and what the file was before it.
+    /// Records a read that found no new data, given the stamp taken before it.
     pub fn after(last: Option<Unchanged>, stamp: Stamp, now: Instant) -> Unchanged {
         match last {
             Some(last) if last.stamp == stamp => last,
@@ -54,7 +53,7 @@ impl Unchanged {
         }
     }
 
-    /// How long to wait before the next look.
+    /// Returns the delay before the next check.
     pub fn wait(&self, now: Instant) -> Duration {
         (now.duration_since(self.since) / PART).clamp(SHORTEST_WAIT, LONGEST_WAIT)
     }
@@ -65,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_longer_nothing_changes_the_longer_is_the_wait() {
+    fn backs_off_while_unchanged() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("a.txt");
         let (missing, began) = (Stamp::of(&path), Instant::now());

@@ -1,9 +1,9 @@
 //! `line.format`: how a record becomes a line.
 //!
-//! The format is text with `{key}`, `{value}`, `{topic}`, `{partition}`, `{offset}` and `{timestamp}` (milliseconds, or
-//! `null`) in it, and `\t`, `\n`, `\\`, `\{`, `\}` for a tab, a line feed, and the characters themselves. A line feed is
-//! added at its end. Strings and bytes are written as they are, a null is written `null`, and anything else as Java's
-//! `toString` writes it.
+//! The format is text with `{key}`, `{value}`, `{topic}`, `{partition}`, `{offset}` and
+//! `{timestamp}` (milliseconds, or `null`) in it, and `\t`, `\n`, `\\`, `\{`, `\}` for a tab, a
+//! line feed, and the characters themselves. A line feed is added at its end. Strings and bytes are
+//! written as they are, a null is written `null`, and anything else as Java's `toString` writes it.
 
 use crate::api::SinkRecord;
 use crate::converters::logical_text::Dates;
@@ -20,7 +20,7 @@ enum Part {
     Timestamp,
 }
 
-/// A format that was read and checked.
+/// A parsed line format.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LineFormat(Vec<Part>);
 
@@ -29,7 +29,7 @@ impl LineFormat {
     pub const KAFKAS: &str = "{value}";
 
     /// # Errors
-    /// A sentence that says what is wrong with the format.
+    /// If the format is invalid. The message gives the reason.
     pub fn parse(format: &str) -> Result<LineFormat, String> {
         let mut parts = Vec::new();
         let mut text = String::new();

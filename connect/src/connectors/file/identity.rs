@@ -1,70 +1,70 @@
-//! Whether a file is still the one that was read up to a position.
+//! Detects whether a partially read file has been replaced.
 //!
-//! It is as long as the bytes just before the position are those that were read. If they are not, a second look decides,
-//! because editors empty a file before they write it. A file that is shorter than the position and begins as before may be
-//! the same one that somebody copies to its place. It is another one when it has not changed for two seconds, and also when it
-//! is still shorter after half a minute: what is appended to an emptied log may begin as the old log did.
+//! A file is the same while the bytes just before the position match those read. A mismatch is
+//! confirmed by a second check, because editors truncate files before writing. A shorter file with
+//! the same prefix may be a copy in progress. It counts as replaced after two seconds without
+//! changes, or if still shorter after 30 seconds, since a truncated log may grow the same prefix.
 //!
-//! While no worker runs, the checksum of the bytes before the position stands for them. It is stored with the position.
+//! Across restarts, a checksum stored with the position substitutes for those bytes.
 
 use std::time::{Duration, Instant, SystemTime};
 
-/// How many bytes are compared, at the file's beginning and before the position.
+/// Number of bytes compared at the start of the file and before the position.
 const COMPARED_BYTES: usize = 1 << 10;
 
-/// How long nobody writes to a file that is written completely.
+/// Idle time after which a file counts as completely written.
 const QUIET: Duration = Duration::from_secs(2);
 
-/// How long a file may be copied to its place. One that takes longer is read twice.
+/// Maximum duration of an in-place copy. A slower copy is read twice.
 const LONGEST_COPY: Duration = Duration::from_secs(30);
 
-/// What is to be seen of a file.
+/// A sample of a file's current state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Look {
     pub length: u64,
     pub modified: Option<SystemTime>,
     /// Its first bytes, at most up to the position.
     pub beginning: Vec<u8>,
-    /// The bytes before the position, as many as [`Identity::compared`] says.
+    /// The [`Identity::compared`] bytes before the position.
     pub before: Vec<u8>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     Same,
-    /// Look again.
+    /// Inconclusive. Check again.
     Unclear,
     Other,
 }
 
-/// What is known of the file that was read.
+/// A fingerprint of the content read so far.
 #[derive(Clone, Debug, Default)]
 pub struct Identity {
     beginning: Vec<u8>,
     /// The last bytes before the position, as far as they were read.
     before: Vec<u8>,
-    /// The checksum of the bytes before a stored position. It counts until they are read.
+    /// The stored checksum, used until the bytes before the position have been read.
     stored: Option<u32>,
     doubt: Option<Doubt>,
 }
 
-/// The last look saw what may be another file.
+/// A suspected replacement.
 #[derive(Clone, Debug)]
 struct Doubt {
-    /// When the first such look was.
+    /// Time of the first mismatch.
     began: Instant,
     last: Look,
-    /// Since when the file has been as the last look saw it.
+    /// Time of the last observed change.
     unchanged: Instant,
 }
 
 impl Identity {
-    /// What is known of a file whose position was stored with a checksum, or without one.
+    /// Creates an identity from an optional stored checksum.
     pub fn stored(checksum: Option<u32>) -> Identity {
         Identity { stored: checksum, ..Identity::default() }
     }
 
-    /// Takes in bytes that were read at a position and lie before the next one.
+    /// Records bytes consumed at `position`.
     pub fn remember(&mut self, position: u64, bytes: &[u8]) {
         if position == self.beginning.len() as u64 {
             let missing = COMPARED_BYTES.saturating_sub(self.beginning.len());
@@ -77,17 +77,18 @@ impl Identity {
         }
     }
 
-    /// The last bytes before the position.
+    /// Returns the last bytes before the position.
     pub fn before(&self) -> &[u8] {
         &self.before[self.before.len().saturating_sub(COMPARED_BYTES)..]
     }
 
-    /// How many bytes before the position are to be looked at.
+    /// Returns the number of bytes to compare before the position.
     pub fn compared(&self, position: u64) -> usize {
         if self.before.is_empty() { most(position) } else { self.before().len() }
     }
 
-    /// The checksum of the bytes before the position, to be stored with it; none when they are not all known.
+    /// Returns the checksum to store with the position, or `None` if some preceding bytes are
+    /// unknown.
     pub fn checksum(&self, position: u64) -> Option<u32> {
         let before = self.before();
         (before.len() == most(position)).then(|| crc_fast::crc32_iscsi(before))
@@ -102,7 +103,7 @@ impl Identity {
         look.before.len() == most(position) && self.stored.is_none_or(is_stored)
     }
 
-    /// Compares what is to be seen now with what was read up to the position.
+    /// Compares a sample with the content read up to the position.
     pub fn judge(&mut self, position: u64, look: Look, now: Instant) -> Verdict {
         if look.length >= position && self.is_before(position, &look) {
             if self.before.is_empty() {
@@ -129,7 +130,7 @@ impl Identity {
     }
 }
 
-/// Most bytes that are compared before a position.
+/// Returns the maximum number of bytes compared before a position.
 pub fn most(position: u64) -> usize {
     usize::try_from(position).map_or(COMPARED_BYTES, |position| position.min(COMPARED_BYTES))
 }
@@ -138,7 +139,7 @@ pub fn most(position: u64) -> usize {
 mod tests {
     use super::*;
 
-    /// Looks at a file that was `read` before, and has each of these contents for so many seconds.
+    /// Judges a previously `read` file that holds each content for the given seconds.
     fn verdicts(read: &str, contents: &[(&str, u64)]) -> Vec<Verdict> {
         let mut identity = Identity::default();
         identity.remember(0, read.as_bytes());
@@ -168,14 +169,14 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_is_copied_to_its_place_stays_the_same() {
+    fn in_place_copy_is_same_file() {
         use Verdict::{Same, Unclear};
         let copied = [("", 1), ("one ", 9), ("one two", 1), ("one two three", 1)];
         assert_eq!(verdicts("one two ", &copied), [Unclear, Unclear, Unclear, Same]);
     }
 
     #[test]
-    fn nor_is_it_another_one_when_reading_goes_on_from_a_stored_position() {
+    fn in_place_copy_is_same_file_after_resume() {
         use Verdict::{Same, Unclear};
         let copied = [("", 1), ("one ", 9), ("one two", 1), ("one two three", 1)];
         let verdicts = verdicts_of(Identity::default(), 8, &copied);
@@ -183,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_was_replaced_while_nobody_read_is_another_one() {
+    fn detects_replacement_while_stopped() {
         use Verdict::{Other, Same, Unclear};
         let mut read = Identity::default();
         read.remember(0, b"one two ");
@@ -195,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_of_like_lines_that_was_emptied_is_another_one_though_it_grows() {
+    fn detects_truncation_of_growing_file_with_identical_lines() {
         use Verdict::{Other, Unclear};
         let ticks: Vec<String> = (1..=4).map(|lines| "tick ".repeat(lines)).collect();
         let grown: Vec<_> = ticks.iter().map(|content| (content.as_str(), 10)).collect();
@@ -203,14 +204,14 @@ mod tests {
     }
 
     #[test]
-    fn a_shorter_file_is_another_one_when_it_stays_as_it_is() {
+    fn idle_shorter_file_is_replacement() {
         use Verdict::{Other, Unclear};
         let shorter = [("one", 1), ("one", 1), ("one", 0)];
         assert_eq!(verdicts("one two", &shorter), [Unclear, Unclear, Other]);
     }
 
     #[test]
-    fn a_file_with_another_beginning_is_another_one_though_it_grows() {
+    fn growing_file_with_different_prefix_is_replacement() {
         use Verdict::{Other, Unclear};
         assert_eq!(verdicts("one two", &[("", 0), ("th", 0)]), [Unclear, Other]);
         assert_eq!(

@@ -1,17 +1,17 @@
-//! The journal beside a sink's file: what makes the file hold every record once, whatever is killed.
+//! The journal that gives the file sink exactly-once output across crashes.
 //!
-//! Beside `counts.txt` lies `.counts.txt.journal`. At each flush the file is made durable, and then the journal is
-//! replaced, in one rename, by its length and the next offset of every partition; only then are the offsets committed to
-//! Kafka. A task that starts and finds that the last one did not close the journal cuts the file back to that length and
-//! begins at those offsets, so records that were written after the last flush are not there twice.
+//! The journal of `counts.txt` is `.counts.txt.journal`. Each flush syncs the file, then atomically
+//! replaces the journal with the file length and each partition's next offset. Only then are
+//! offsets committed to Kafka. After an unclean shutdown, a task truncates the file to that length
+//! and resumes from those offsets, so unflushed records are not duplicated.
 //!
-//! The offsets that the consumer group has committed stay the authority. They lie, for each partition, between the last
-//! commit that the journal knows to have gone well and the journal's own offset (when the worker died between journal
-//! and commit); anything else means that a person or another worker has moved them, and then they are followed.
+//! The consumer group's offsets remain authoritative. Each normally lies between the last commit
+//! known to the journal and the journal's offset, since a worker can crash between the two writes.
+//! Any other value was set by a user or another worker, and takes precedence.
 //!
-//! Only one task at a time may write a file; a lock on it sees to that. A file that is moved away or removed while a task
-//! writes it is closed, and a new one is begun in its place. One that is emptied meanwhile, as `logrotate` does with
-//! `copytruncate`, is written on from its new end.
+//! A lock ensures a single writer. If the file is moved or deleted, the task closes it and creates
+//! a new one. If it is truncated, as by `logrotate` with `copytruncate`, writing continues at the
+//! new end.
 
 use std::collections::BTreeMap;
 use std::fs::{File, TryLockError};
@@ -23,10 +23,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::api::{SinkOffsets, TopicPartition};
 
-/// Longest journal that is read: far more partitions than one file takes.
+/// Maximum journal size, far above what any realistic partition count needs.
 const MAX_JOURNAL_BYTES: u64 = 16 << 20;
 
-/// Why a file cannot be written.
+/// An error writing a journaled file.
 #[derive(Debug, thiserror::Error)]
 pub enum JournalError {
     #[error("cannot {what} {path}: {source}")]
@@ -50,7 +50,8 @@ struct State {
     partitions: BTreeMap<String, Mark>,
 }
 
-/// The next offset of a partition at the last flush, and the last one that was known to be committed then.
+/// The next offset of a partition at the last flush, and the last one that was known to be
+/// committed then.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Mark {
@@ -59,7 +60,7 @@ struct Mark {
 }
 
 impl Mark {
-    /// Whether a committed offset may be what commits of this journal's flushes have left.
+    /// Returns whether `committed` could result from this journal's flushes.
     fn explains(&self, committed: Option<i64>) -> bool {
         match committed {
             None => self.committed.is_none(),
@@ -70,19 +71,19 @@ impl Mark {
     }
 }
 
-/// A file that is appended to, and its journal.
+/// An append-only file and its journal.
 #[derive(Debug)]
 pub struct JournaledFile {
     path: PathBuf,
     journal: PathBuf,
     file: File,
     state: State,
-    /// Length of the file with everything that was appended.
+    /// File length, including unflushed data.
     length: u64,
 }
 
 impl JournaledFile {
-    /// Opens or creates the file; cuts off what the last task wrote after its last flush.
+    /// Opens or creates the file, truncating the previous task's unflushed data.
     ///
     /// # Errors
     /// When the file or its journal cannot be written, is damaged, or is in use.
@@ -119,12 +120,13 @@ impl JournaledFile {
         Ok(opened)
     }
 
-    /// Where to begin in a partition when it is not the committed offset: at the journal's, when that is ahead.
+    /// Returns the journal's offset for a partition if it should override the committed offset
+    /// because it is ahead.
     pub fn start(&mut self, partition: &TopicPartition, committed: Option<i64>) -> Option<i64> {
         let key = partition.to_string();
         if let Some(mark) = self.state.partitions.get_mut(&key) {
             if mark.explains(committed) {
-                // Known now, whatever the last task could still write down: a later reset is recognised by it.
+                // Record the committed offset now, so that a later reset can be detected.
                 mark.committed = committed;
                 return (committed != Some(mark.next)).then_some(mark.next);
             }
@@ -143,7 +145,7 @@ impl JournaledFile {
         None
     }
 
-    /// Begins a new file where the old one was moved away or removed.
+    /// Creates a new file if the old one was moved or deleted.
     fn follow_path(&mut self) -> Result<(), JournalError> {
         let open = self.file.metadata().map_err(at("read", &self.path))?;
         let same = match std::fs::metadata(&self.path) {
@@ -161,8 +163,8 @@ impl JournaledFile {
         self.save()
     }
 
-    /// Takes over the length of a file that somebody has made shorter. The journal must have it before anything is appended:
-    /// else what is not flushed would be taken for flushed after a kill.
+    /// Adopts the length of an externally truncated file. It must be journaled before any append,
+    /// or unflushed data would count as flushed after a crash.
     fn follow_truncation(&mut self) -> Result<(), JournalError> {
         let length = self.file.metadata().map_err(at("read", &self.path))?.len();
         if length >= self.length {
@@ -178,7 +180,7 @@ impl JournaledFile {
         Ok(())
     }
 
-    /// Appends bytes. On an error nothing of them stays in the file.
+    /// Appends bytes, leaving no partial write on error.
     ///
     /// # Errors
     /// When they cannot be written, for example because the disk is full.
@@ -186,7 +188,7 @@ impl JournaledFile {
         self.follow_path()?;
         self.follow_truncation()?;
         if let Err(source) = self.file.write_all(bytes) {
-            // Half a line must not stay; if even this fails, the next start cuts the file.
+            // Remove the partial line. If this fails too, the next start truncates the file.
             let _ = self.file.set_len(self.length);
             return Err(JournalError::Io { what: "write", path: self.path.clone(), source });
         }
@@ -194,10 +196,10 @@ impl JournaledFile {
         Ok(())
     }
 
-    /// Makes everything durable and remembers these offsets with it.
+    /// Syncs the file and journals `offsets`.
     ///
     /// # Errors
-    /// When it cannot be made durable. The file must then be opened anew.
+    /// If syncing fails. The file must then be reopened.
     pub fn flush(&mut self, offsets: &SinkOffsets) -> Result<(), JournalError> {
         self.follow_truncation()?;
         let moved = offsets.iter().any(|(partition, next)| {
@@ -214,9 +216,9 @@ impl JournaledFile {
         self.save()
     }
 
-    /// Records that these offsets were committed. After a partition's first commit it writes the journal at once: if the
-    /// group has no offset later, the offset was deleted, perhaps with the topic, and the journal's must not be used. Later
-    /// commits are written by the next flush, or when the file is closed.
+    /// Records committed offsets. A partition's first commit is journaled immediately, so that a
+    /// missing group offset later means it was deleted, perhaps with the topic, and the journal's
+    /// must not be used. Later commits are journaled on flush or close.
     pub fn committed(&mut self, offsets: &SinkOffsets) {
         let mut first = false;
         for (partition, offset) in offsets {
@@ -229,7 +231,7 @@ impl JournaledFile {
         }
     }
 
-    /// Forgets what was appended after the last flush and says that the file is complete.
+    /// Discards unflushed data and marks the file as cleanly closed.
     ///
     /// # Errors
     /// When the file or its journal cannot be written.
@@ -270,7 +272,7 @@ fn at<'a>(what: &'static str, path: &'a Path) -> impl FnOnce(io::Error) -> Journ
     move |source| JournalError::Io { what, path: path.to_owned(), source }
 }
 
-/// Opens a file for appending, with its length; nobody else has it open in this way.
+/// Opens and exclusively locks a file for appending. Also returns its length.
 fn open_locked(path: &Path) -> Result<(File, u64), JournalError> {
     let file = File::options().append(true).create(true).open(path).map_err(at("write", path))?;
     match file.try_lock() {
@@ -311,14 +313,14 @@ mod tests {
     }
 
     #[test]
-    fn what_was_written_after_the_last_flush_is_cut_off_after_a_kill() {
+    fn truncates_unflushed_data_after_crash() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("new").join("out.txt");
         let mut file = JournaledFile::open(&path).unwrap();
         file.append(b"one\n").unwrap();
         file.flush(&offsets(1)).unwrap();
         file.append(b"two\nhal").unwrap();
-        drop(file); // as a kill does: no close
+        drop(file); // Simulate a crash.
 
         let mut file = JournaledFile::open(&path).unwrap();
         assert_eq!(std::fs::read(&path).unwrap(), b"one\n");
@@ -328,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn a_kill_between_journal_and_commit_goes_on_from_the_journal() {
+    fn resumes_from_journal_after_crash_before_commit() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("out.txt");
         let mut file = JournaledFile::open(&path).unwrap();
@@ -337,7 +339,7 @@ mod tests {
             file.flush(&offsets(next)).unwrap();
             file.committed(&offsets(next));
         }
-        // This flush is committed with an answer that never comes.
+        // The commit response for this flush is lost.
         file.append(b"333\n").unwrap();
         file.flush(&offsets(9)).unwrap();
         drop(file);
@@ -352,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reset_after_a_kill_is_followed() {
+    fn honors_offset_reset_after_crash() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("out.txt");
         let mut file = JournaledFile::open(&path).unwrap();
@@ -368,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn offsets_that_are_gone_after_a_kill_were_deleted_once_there_was_a_commit() {
+    fn missing_offsets_after_a_commit_count_as_deleted() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("out.txt");
         let mut file = JournaledFile::open(&path).unwrap();
@@ -382,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_clean_close_every_other_offset_was_moved_by_somebody() {
+    fn different_offset_after_clean_close_is_external_change() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("out.txt");
         let mut file = JournaledFile::open(&path).unwrap();
@@ -399,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_person_appends_after_a_clean_stop_stays() {
+    fn keeps_external_appends_after_clean_stop() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("out.txt");
         let mut file = JournaledFile::open(&path).unwrap();
@@ -415,7 +417,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_is_moved_away_is_followed_by_a_new_one() {
+    fn recreates_moved_file() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("out.txt");
         let mut file = JournaledFile::open(&path).unwrap();
@@ -430,7 +432,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_is_emptied_while_it_is_open_gets_no_nuls_and_no_line_twice() {
+    fn external_truncation_causes_no_nuls_or_duplicates() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("out.txt");
         let empty = || File::options().write(true).truncate(true).open(&path).unwrap();
@@ -439,7 +441,7 @@ mod tests {
         file.flush(&offsets(1)).unwrap();
         empty();
         file.append(b"two\n").unwrap();
-        drop(file); // as a kill does
+        drop(file); // Simulate a crash.
         let mut file = JournaledFile::open(&path).unwrap();
         assert_eq!(std::fs::read(&path).unwrap(), b"", "it will be written again");
 
@@ -460,7 +462,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_writer_and_a_damaged_journal_are_refused() {
+    fn rejects_second_writer_and_corrupt_journal() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("out.txt");
         let file = JournaledFile::open(&path).unwrap();

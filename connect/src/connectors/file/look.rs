@@ -1,4 +1,4 @@
-//! Looks at parts of an open file without reading it on.
+//! Inspects an open file without advancing the reader.
 
 use std::fs::File;
 use std::io;
@@ -8,7 +8,7 @@ use super::identity::{Look, most};
 use super::text::TextFormat;
 use super::text_reader::CHUNK_BYTES;
 
-/// What is to be seen of a file that was read up to a position, with so many bytes before that.
+/// Samples a file, including `before` bytes before `position`.
 pub fn look(file: &File, position: u64, before: usize) -> io::Result<Look> {
     let metadata = file.metadata()?;
     let part = |from: u64, length: usize| -> io::Result<Vec<u8>> {
@@ -43,8 +43,8 @@ pub fn read_at(file: &File, mut buffer: &mut [u8], mut from: u64) -> io::Result<
     Ok(whole - buffer.len())
 }
 
-/// How many lines end before a position. It reads the file up to there: only a message about a line that is no text, or too
-/// long, is worth that.
+/// Counts the lines before a position. Scans the file, so use it only to report invalid or
+/// oversized lines.
 pub fn lines_before(file: &File, format: TextFormat, position: u64) -> io::Result<u64> {
     let (mut lines, mut at) = (0, 0);
     let mut chunk = vec![0; CHUNK_BYTES];
@@ -56,7 +56,8 @@ pub fn lines_before(file: &File, format: TextFormat, position: u64) -> io::Resul
             lines += 1;
             searched = end.next;
         }
-        // A carriage return at the end of the chunk is the end of a line; the next chunk must not count its line feed.
+        // A carriage return at the end of the chunk is the end of a line; the next chunk must not
+        // count its line feed.
         let last = format.ending_at(bytes, read.saturating_sub(format.unit()));
         at += read as u64;
         if read > 0 && last == Some(b'\r') && at < position {

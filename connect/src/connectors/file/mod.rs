@@ -1,14 +1,15 @@
 //! Kafka's file connectors: a text file's lines become records, and records become lines.
 //!
-//! * [`text_reader`]: follows a file, line by line, by byte position; [`reader`]: the same without encodings and checksums.
-//! * [`text`]: which encoding a file has, and where its lines end.
-//! * [`identity`]: whether a file is still the one that was read.
-//! * [`look`]: looks at parts of a file.
+//! * [`text_reader`]: tails a file by byte position. [`reader`] does so without encodings and
+//!   checksums.
+//! * [`text`]: encodings and line endings.
+//! * [`identity`]: detection of replaced files.
+//! * [`look`]: file sampling.
 //! * [`offset`]: the position that is stored for a file.
-//! * [`changes`]: whether a file has changed, without reading it.
+//! * [`changes`]: change detection from metadata.
 //! * [`source`]: the source connector; `source_task`: its task.
-//! * [`format`]: how a record is written as a line.
-//! * [`journal`]: what makes the sink's file hold every record once.
+//! * [`format`]: line formatting.
+//! * [`journal`]: exactly-once output for the sink.
 //! * [`sink`]: the sink connector and its task.
 
 pub mod changes;
@@ -29,7 +30,7 @@ pub use crate::compat::reader;
 pub use sink::FileStreamSinkConnector;
 pub use source::{FileStreamSourceConnector, FinishedFileSourceConnector};
 
-/// The key that names the file, relative to the worker's folder for files.
+/// The key for the file path, relative to the worker's file directory.
 pub const FILE: &str = "file";
 
 /// The value of a key, if it has one, as a list.

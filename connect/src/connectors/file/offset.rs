@@ -1,7 +1,7 @@
 //! The source offset of a file: `{"position":14,"checksum":"14:1f2e3d4c"}`.
 //!
-//! `position` is Kafka's. `checksum` (not in Kafka) is that of the bytes before the position, and begins with it: who sets another
-//! position and leaves the checksum as it was has set one without a checksum.
+//! `position` is as in Kafka. `checksum` is an extension that covers the preceding bytes. It is
+//! prefixed with the position, so it is ignored if a user changes only the position.
 
 use std::fmt::Write;
 use std::sync::LazyLock;
@@ -16,12 +16,12 @@ const CHECKSUM: &str = "checksum";
 /// The longest position, a colon and a checksum.
 const MAX_CHECKSUM_BYTES: usize = 20 + 1 + 8;
 
-/// Every line has an offset, and a copy of a map hashes no key.
+/// Template cloned for each line's offset, which avoids hashing the keys.
 static BLANK: LazyLock<OffsetMap> = LazyLock::new(|| {
     [POSITION, CHECKSUM].into_iter().map(|key| (key.to_owned(), Value::Null)).collect()
 });
 
-/// Where reading goes on.
+/// The position from which reading resumes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct FileOffset {
     pub position: u64,
@@ -29,7 +29,7 @@ pub struct FileOffset {
 }
 
 impl FileOffset {
-    /// None when there is no position.
+    /// Parses an offset. Returns `None` if it has no position.
     pub fn read(offset: &OffsetMap) -> Option<FileOffset> {
         let position = offset.get(POSITION).and_then(Value::as_u64)?;
         let checksum = offset.get(CHECKSUM).and_then(Value::as_str).and_then(|text| {
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn positions_alone_are_read_too() {
+    fn reads_position_without_checksum() {
         let read = |text: &str| FileOffset::read(&serde_json::from_str(text).unwrap());
         let alone = FileOffset { position: 5, checksum: None };
         assert_eq!(read(r#"{"position":5}"#), Some(alone));

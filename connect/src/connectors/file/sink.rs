@@ -1,9 +1,10 @@
-//! `org.apache.kafka.connect.file.FileStreamSinkConnector`: each record becomes a line of a text file.
+//! `org.apache.kafka.connect.file.FileStreamSinkConnector`: each record becomes a line of a text
+//! file.
 //!
-//! Lines can be read as soon as they are written; they are durable (`fdatasync`) at each offset commit. Within one
-//! worker's file every record is there once, also after a crash ([`super::journal`]); somebody who reads along may see
-//! the lines since the last commit vanish and come again. Beside Kafka's keys there is `line.format`
-//! ([`super::format`]); its default writes the value alone, as Kafka does.
+//! Lines are visible immediately and synced (`fdatasync`) at each offset commit. A worker's file
+//! holds each record once, even after a crash ([`super::journal`]), though a concurrent reader may
+//! see uncommitted lines disappear and reappear. `line.format` ([`super::format`]) is an extension.
+//! By default only the value is written, as in Kafka.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -23,8 +24,8 @@ use crate::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Valida
 
 const LINE_FORMAT: &str = "line.format";
 
-/// How long a task waits for a file that somebody else writes. A pod that is deleted without grace may live on beside the
-/// one that replaces it, and holds the file until the kubelet has ended it.
+/// Timeout for acquiring the file lock. A force-deleted pod can overlap with its replacement and
+/// hold the lock until the kubelet kills it.
 const FILE_WAIT: Duration = Duration::from_secs(if cfg!(test) { 1 } else { 60 });
 const FILE_RETRY_DELAY: Duration = Duration::from_millis(200);
 
@@ -84,12 +85,12 @@ struct FileStreamSinkTask {
     file: Option<JournaledFile>,
     writer: Option<Arc<Writer>>,
     format: LineFormat,
-    /// The next offset of every partition after what was put.
+    /// Each partition's offset after the last record put.
     next: SinkOffsets,
 }
 
 impl FileStreamSinkTask {
-    /// Runs a step on the file where it may block.
+    /// Runs a file operation on a blocking thread.
     async fn with_file<T: Send + 'static>(
         &mut self,
         step: impl FnOnce(&mut JournaledFile) -> Result<T, JournalError> + Send + 'static,
@@ -107,7 +108,7 @@ impl FileStreamSinkTask {
     }
 }
 
-/// Opens the file, once whoever writes it has ended. Blocks.
+/// Opens the file once its current writer releases it. Blocks.
 fn open_when_free(path: &Path) -> Result<JournaledFile, JournalError> {
     let began = Instant::now();
     loop {
@@ -120,7 +121,8 @@ fn open_when_free(path: &Path) -> Result<JournaledFile, JournalError> {
     }
 }
 
-/// Another process, or an earlier task of this connector, will release the file; another connector will not. Blocks.
+/// Another process, or an earlier task of this connector, will release the file; another connector
+/// will not. Blocks.
 fn open_for(
     connector: Arc<str>,
     path: &Path,
@@ -208,7 +210,7 @@ impl SinkTask for FileStreamSinkTask {
         }
     }
 
-    /// Partitions may be lost without a commit; what was written of them must be known all the same.
+    /// Partitions can be lost without a commit, so their progress must still be recorded.
     fn close<'a>(
         &'a mut self,
         _partitions: &'a [TopicPartition],
@@ -253,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn a_task_whose_file_is_locked_starts_again_unless_another_connector_writes_it() {
+    fn locked_file_restarts_task_unless_held_by_another_connector() {
         let dir = tempfile::tempdir().unwrap();
         let open = |connector: &str| open_for(connector.into(), &dir.path().join("out.txt"));
         let (_locked, writer) = open("a").unwrap();

@@ -1,10 +1,12 @@
-//! `org.apache.kafka.connect.file.FileStreamSourceConnector`: each line of a text file becomes a record.
+//! `org.apache.kafka.connect.file.FileStreamSourceConnector`: each line of a text file becomes a
+//! record.
 //!
-//! As in Kafka: the source partition is `{"filename": <file>}`, the source offset `{"position": <byte>}`, the value is
-//! the line without its ending (`\n`, `\r\n` or `\r`) as a string, and there is no key. A line is delivered once its ending is
-//! written. A file that does not exist is waited for, which the task's status shows; one that cannot be read makes the
-//! task FAILED. What happens to a file that is truncated or replaced is described in [`super::reader`]. Beside Kafka's keys there is
-//! `encoding`, and beside its offset a checksum ([`super::offset`]).
+//! As in Kafka, the source partition is `{"filename": <file>}` and the offset is
+//! `{"position": <byte>}`. Records have no key, and the value is the line as a string without its
+//! terminator (`\n`, `\r\n` or `\r`). Only terminated lines are delivered. The task waits for a
+//! missing file and reports that in its status. An unreadable file fails the task. See
+//! [`super::reader`] for truncated or replaced files. The `encoding` key and the offset checksum
+//! ([`super::offset`]) are extensions.
 
 use super::offset::FileOffset;
 use super::source_task::FileStreamSourceTask;
@@ -20,14 +22,15 @@ pub(super) const BATCH_SIZE: &str = "batch.size";
 pub(super) const ENCODING: &str = "encoding";
 pub(super) const FILENAME: &str = "filename";
 
-/// Most lines in one batch.
+/// Maximum lines per batch.
 const MAX_BATCH_SIZE: i64 = 100_000;
 
-/// Follows one file with one task.
+/// Tails one file with one task.
 #[derive(Clone, Copy, Debug)]
 pub struct FileStreamSourceConnector;
 
-/// The same for files that nobody writes any more: a last line without an ending is a line. `vltava up --once` runs it.
+/// A source for complete files, which also delivers an unterminated last line. Used by
+/// `vltava up --once`.
 #[derive(Clone, Copy, Debug)]
 pub struct FinishedFileSourceConnector;
 
@@ -119,7 +122,7 @@ impl Connector for FileStreamSourceConnector {
     }
 
     fn task_configs(&self, config: &Config, _max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
-        // A file has an order, so one task reads it.
+        // A single task preserves line order.
         Ok(vec![config.clone()])
     }
 
@@ -133,7 +136,7 @@ impl SourceConnector for FileStreamSourceConnector {
         Box::new(FileStreamSourceTask::new(false))
     }
 
-    /// Each line has an offset of its own.
+    /// Each line has a unique offset.
     fn exactly_once_support(&self, _config: &Config) -> ExactlyOnceSupport {
         ExactlyOnceSupport::Supported
     }
@@ -165,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn offsets_of_another_shape_are_refused() {
+    fn rejects_malformed_offsets() {
         let map = |text: &str| serde_json::from_str::<OffsetMap>(text).unwrap();
         let check = |partition: &str, offset: Option<&str>| {
             let offsets = [(map(partition), offset.map(map))];

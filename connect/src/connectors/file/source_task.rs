@@ -1,4 +1,4 @@
-//! The task of the file source: hands over the lines that a reader finds, and waits for more.
+//! The file source task.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use crate::config::Config;
 
 #[derive(Debug)]
 pub(super) struct FileStreamSourceTask {
-    /// Away while a read runs on another thread.
+    /// `None` while a read runs on another thread.
     reader: Option<TextReader>,
     topic: Str,
     file: String,
@@ -33,10 +33,10 @@ pub(super) struct FileStreamSourceTask {
     seen: Option<Seen>,
     /// Set while there is nothing to read.
     unchanged: Option<Unchanged>,
-    /// Where to go on from when a read was interrupted by a stop.
+    /// The resume position if a stop interrupts a read.
     offset: FileOffset,
     path: PathBuf,
-    /// Nobody writes to the file any more.
+    /// Whether the file is no longer being written.
     finished: bool,
 }
 
@@ -68,7 +68,7 @@ impl FileStreamSourceTask {
         let work = tokio::task::spawn_blocking(move || {
             let stamp = reader.stamp();
             let mut result = reader.read(batch);
-            // The same rest as at the last look: its writer is not in the middle of it.
+            // The unterminated tail is unchanged since the last read, so no write is in progress.
             if let Ok((lines, Seen::End { unfinished })) = &mut result
                 && lines.is_empty()
                 && Some(*unfinished) == rest
@@ -91,7 +91,7 @@ impl FileStreamSourceTask {
         Ok(lines)
     }
 
-    /// Waits until it is time to look at a file that held nothing new, and looks whether it has changed.
+    /// Waits for the next check of an idle file and returns whether it changed.
     async fn has_changed(&self, unchanged: Unchanged) -> Result<bool, ConnectError> {
         tokio::time::sleep(unchanged.wait(Instant::now())).await;
         if self.rest().is_some() {
@@ -103,7 +103,7 @@ impl FileStreamSourceTask {
         Ok(stamp != unchanged.stamp)
     }
 
-    /// Bytes that wait for a line ending that will not come.
+    /// Returns the length of a last line that will never be terminated.
     fn rest(&self) -> Option<usize> {
         match self.seen {
             Some(Seen::End { unfinished }) if self.finished && unfinished > 0 => Some(unfinished),
@@ -169,7 +169,7 @@ impl SourceTask for FileStreamSourceTask {
             }
             let lines = self.read().await?;
             if lines.is_empty() && self.seen == Some(Seen::More) {
-                // The reader doubts that the file is the same and looks again.
+                // The reader suspects a replacement and checks again.
                 tokio::time::sleep(SHORTEST_WAIT).await;
             }
             let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();

@@ -94,7 +94,7 @@ async fn the_last_line_of_a_finished_file_needs_no_ending() {
 }
 
 #[tokio::test]
-async fn a_missing_file_is_waited_for_and_told() {
+async fn waits_for_missing_file_and_reports_it() {
     let dir = tempfile::tempdir().unwrap();
     let mut task = started(dir.path(), None).await;
     assert!(task.poll().await.unwrap().is_empty());
@@ -106,7 +106,7 @@ async fn a_missing_file_is_waited_for_and_told() {
 }
 
 #[tokio::test]
-async fn a_folder_in_the_place_of_the_file_fails_the_task() {
+async fn fails_when_path_is_directory() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::create_dir(dir.path().join("in.txt")).unwrap();
     let mut task = started(dir.path(), None).await;
@@ -115,7 +115,7 @@ async fn a_folder_in_the_place_of_the_file_fails_the_task() {
 }
 
 #[tokio::test]
-async fn marks_are_no_text_and_configured_encodings_are_strict() {
+async fn strips_bom_and_enforces_configured_encoding() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("in.txt");
     std::fs::write(&path, "\u{feff}alice\nalice\n").unwrap();
@@ -153,7 +153,7 @@ async fn a_file_that_was_replaced_while_no_task_ran_is_read_from_its_start() {
 }
 
 #[tokio::test]
-async fn a_file_that_is_corrected_while_a_task_runs_is_read_again_and_the_status_says_so() {
+async fn rereads_edited_file_and_reports_it() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("in.txt");
     std::fs::write(&path, "Laeb\nVltava\n").unwrap();
@@ -169,7 +169,7 @@ async fn a_file_that_is_corrected_while_a_task_runs_is_read_again_and_the_status
 }
 
 #[tokio::test]
-async fn bytes_that_are_no_text_stop_no_task_without_an_encoding() {
+async fn tolerates_invalid_bytes_without_configured_encoding() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("in.txt");
     std::fs::write(&path, b"good\ncaf\xe9\nmore\n").unwrap();

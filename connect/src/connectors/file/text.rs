@@ -1,16 +1,17 @@
-//! How a file holds text: its encoding, its byte order mark, and where its lines end.
+//! Text encodings, byte order marks and line endings.
 //!
-//! A line ends at `\n`, `\r\n` or `\r`, as in Kafka. A byte order mark says what the encoding is, whatever the configuration
-//! says, and is no part of the first line. UTF-16 without a mark is known by the zero in each of its first characters.
+//! Lines end at `\n`, `\r\n` or `\r`, as in Kafka. A byte order mark overrides the configured
+//! encoding and is stripped. UTF-16 without a mark is detected by the zero bytes in its first
+//! characters.
 
 use bytes::Bytes;
 use encoding_rs::{Encoding, ISO_2022_JP, UTF_8, UTF_16BE, UTF_16LE};
 use protocol::Str;
 
-/// Bytes at a file's beginning that decide how it is read.
+/// Number of leading bytes used to detect the encoding.
 pub const DECISIVE_BYTES: usize = 4;
 
-/// How the text of one file is read.
+/// A file's encoding and byte order mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TextFormat {
     encoding: &'static Encoding,
@@ -28,7 +29,7 @@ pub struct LineEnd {
 /// Finds an encoding by one of its names.
 ///
 /// # Errors
-/// A sentence for the person who wrote the name.
+/// If the encoding is unknown or unsupported.
 pub fn encoding(name: &str) -> Result<&'static Encoding, String> {
     // In ISO-2022-JP the bytes of a line ending may be part of a character.
     Encoding::for_label_no_replacement(name.as_bytes())
@@ -41,7 +42,7 @@ pub fn encoding(name: &str) -> Result<&'static Encoding, String> {
 }
 
 impl TextFormat {
-    /// The format of a file that begins with these bytes; `configured` holds where they do not say another one.
+    /// Detects the format from a file's first bytes, falling back to `configured`.
     pub fn of(beginning: &[u8], configured: &'static Encoding) -> TextFormat {
         if let Some((encoding, mark)) = Encoding::for_bom(beginning) {
             return TextFormat { encoding, mark };
@@ -59,20 +60,21 @@ impl TextFormat {
         self.encoding.name()
     }
 
-    /// Length of the byte order mark that the file begins with.
+    /// Returns the length of the byte order mark.
     pub fn mark(self) -> usize {
         self.mark
     }
 
-    /// Bytes of the smallest character.
+    /// Returns the size of a code unit in bytes.
     pub fn unit(self) -> usize {
         if self.encoding == UTF_16LE || self.encoding == UTF_16BE { 2 } else { 1 }
     }
 
-    /// The first line ending at or after `from`.
+    /// Finds the first line ending at or after `from`.
     ///
     /// # Errors
-    /// When there is none: where to search on once there are more bytes. It is before a last `\r`, which `\n` may follow.
+    /// If there is none, returns the position to resume from. It precedes a trailing `\r`, which
+    /// `\n` may follow.
     pub fn line_end(self, bytes: &[u8], from: usize) -> Result<LineEnd, usize> {
         let unit = self.unit();
         let found = if unit == 1 {
@@ -92,7 +94,7 @@ impl TextFormat {
         }
     }
 
-    /// The `\n` or `\r` that begins at a byte.
+    /// Returns the `\n` or `\r` at `at`, if any.
     pub fn ending_at(self, bytes: &[u8], at: usize) -> Option<u8> {
         let byte = match (bytes.get(at..)?, self.encoding) {
             ([0, byte, ..], encoding) if encoding == UTF_16BE => *byte,
@@ -103,7 +105,7 @@ impl TextFormat {
         matches!(byte, b'\n' | b'\r').then_some(byte)
     }
 
-    /// The text of some bytes; none when they are not of this encoding.
+    /// Decodes bytes. Returns `None` if they are invalid in this encoding.
     pub fn decode(self, bytes: Bytes) -> Option<Str> {
         if self.encoding == UTF_8 {
             return Str::from_utf8(bytes).ok();
@@ -112,7 +114,7 @@ impl TextFormat {
         Some(Str::from(text.into_owned()))
     }
 
-    /// The text of some bytes, with U+FFFD in place of those that are not of this encoding.
+    /// Decodes bytes, replacing invalid sequences with U+FFFD.
     pub fn decode_with_replacement(self, bytes: &[u8]) -> Str {
         Str::from(self.encoding.decode_without_bom_handling(bytes).0.into_owned())
     }
@@ -122,7 +124,7 @@ impl TextFormat {
 mod tests {
     use super::*;
 
-    /// The lines of a whole file, without what follows the last ending.
+    /// Returns a file's terminated lines.
     fn lines(bytes: &[u8], configured: &str) -> Vec<Option<String>> {
         let format = TextFormat::of(bytes, encoding(configured).unwrap());
         let (mut begin, mut lines) = (format.mark(), Vec::new());
@@ -139,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn marks_decide_the_encoding_and_are_no_text() {
+    fn bom_selects_encoding_and_is_stripped() {
         let expected = [Some("žluťoučký".to_owned()), Some("Ċ".to_owned())];
         let text = "žluťoučký\r\nĊ\n";
         for bytes in [
@@ -153,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn utf16_without_a_mark_is_known_by_its_zeros() {
+    fn detects_utf16_without_bom() {
         for bytes in [utf16("one\rtwo\n", u16::to_le_bytes), utf16("one\rtwo\n", u16::to_be_bytes)]
         {
             assert_eq!(lines(&bytes, "UTF-8"), [Some("one".to_owned()), Some("two".to_owned())]);
@@ -161,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn other_encodings_are_read_where_they_are_configured_and_else_not_taken_for_utf8() {
+    fn other_encodings_decode_only_when_configured() {
         let cafe = b"caf\xe9\n";
         assert_eq!(lines(cafe, "UTF-8"), [None]);
         assert_eq!(lines(cafe, "ISO-8859-1"), [Some("café".to_owned())]);
@@ -172,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_last_carriage_return_waits_for_what_follows() {
+    fn trailing_carriage_return_waits_for_next_byte() {
         let format = TextFormat::of(b"a\r", UTF_8);
         assert_eq!(format.line_end(b"a\r", 0), Err(1));
         assert_eq!(format.line_end(b"a\r\n", 1), Ok(LineEnd { text: 1, next: 3 }));

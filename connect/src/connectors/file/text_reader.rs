@@ -1,13 +1,13 @@
-//! Follows a text file: complete lines from a byte position on, as they are appended.
+//! Tails a text file, reading complete lines from a byte position.
 //!
-//! A file may be replaced by an edited copy (as editors do) and is read on. Another file in its place is read from its start,
-//! and so is one that was made shorter; the log and the task's status say so. What counts as the same file is described in
-//! [`super::identity`], and how text is read in [`super::text`].
+//! Reading continues if an editor replaces the file with an edited copy. A different or truncated
+//! file is read from the start, which is reported in the log and task status. See
+//! [`super::identity`] for replacement detection and [`super::text`] for decoding.
 //!
-//! * `file`: which file is read.
+//! * `file`: tracks the open file.
 //! * `buffer`: reads its bytes.
 //! * `lines`: takes lines from them.
-//! * `outcome`: what a read came to.
+//! * `outcome`: read results.
 
 mod buffer;
 mod file;
@@ -28,39 +28,39 @@ use file::Opened;
 
 pub use outcome::{Line, ReadError, Seen};
 
-/// Longest line. A longer one fails the task: it would not fit into a record anyway.
+/// Maximum line length. A longer line would not fit in a record, and fails the task.
 pub const MAX_LINE_BYTES: usize = 16 << 20;
 
-/// How much is read at once.
+/// Read buffer size.
 pub const CHUNK_BYTES: usize = 64 << 10;
 
-/// Follows one file.
+/// A reader that tails one file.
 #[derive(Debug)]
 pub struct TextReader {
     path: PathBuf,
     file: Option<File>,
-    /// The configured encoding. Without one, a file that does not say which one it has is read as UTF-8, and U+FFFD takes the
-    /// place of bytes that are no text.
+    /// The configured encoding. If none is configured or detected, the file is decoded as lossy
+    /// UTF-8.
     encoding: Option<&'static Encoding>,
     format: TextFormat,
-    /// After the last line that was delivered.
+    /// The position after the last delivered line.
     position: u64,
-    /// What was read after the position.
+    /// Buffered bytes after the position.
     buffer: BytesMut,
-    /// Up to where `buffer` is known to hold no line ending.
+    /// Length of the prefix of `buffer` known to contain no line ending.
     searched: usize,
     identity: Identity,
-    /// What is wrong with the next line; the ones before it are delivered first.
+    /// The next line's error, deferred until earlier lines are delivered.
     failure: Option<ReadError>,
-    /// How far the last file was read that another one, or another content, has replaced.
+    /// The position at which the last replacement was detected.
     replaced_at: Option<u64>,
-    /// What was wrong with the first line in which U+FFFD took the place of bytes.
+    /// Description of the first line that needed U+FFFD replacement.
     garbled: Option<String>,
 }
 
 impl TextReader {
-    /// Reads on from a position; `checksum` is that of the bytes before it, where it is known. Only where an encoding is given
-    /// is it an error that a line is not in it.
+    /// Creates a reader at a position, with an optional `checksum` of the preceding bytes. Invalid
+    /// text is an error only if an encoding is given.
     pub fn new(
         path: &Path,
         encoding: Option<&'static Encoding>,
@@ -86,30 +86,31 @@ impl TextReader {
         self.position
     }
 
-    /// What the file system says of the file now.
+    /// Returns the file's current metadata stamp.
     pub fn stamp(&self) -> Stamp {
         Stamp::of(&self.path)
     }
 
-    /// The checksum of the bytes before the position, if they are known.
+    /// Returns the checksum of the bytes before the position, if known.
     pub fn checksum(&self) -> Option<u32> {
         self.identity.checksum(self.position)
     }
 
-    /// How far the file was read when it was found to be another one and read from its start.
+    /// Returns the position at which a replacement was detected and reading restarted.
     pub fn replaced_at(&self) -> Option<u64> {
         self.replaced_at
     }
 
-    /// What was wrong with the file's first line in which U+FFFD took the place of bytes: `line 4 is not UTF-8 text`.
+    /// Describes the first line that needed U+FFFD replacement: `line 4 is not UTF-8 text`.
     pub fn garbled(&self) -> Option<&str> {
         self.garbled.as_deref()
     }
 
-    /// The next complete lines, at most `max`. A missing file is no error; an unreadable one is.
+    /// Reads up to `max` complete lines. A missing file is not an error.
     ///
     /// # Errors
-    /// When the file cannot be read, or the next line is longer than [`MAX_LINE_BYTES`] or not in the configured encoding.
+    /// When the file cannot be read, or the next line is longer than [`MAX_LINE_BYTES`] or not in
+    /// the configured encoding.
     pub fn read(&mut self, max: usize) -> Result<(Vec<Line>, Seen), ReadError> {
         let mut lines = Vec::new();
         match self.read_into(&mut lines, max) {
@@ -145,7 +146,7 @@ impl TextReader {
             if !self.fill()? {
                 let unfinished = self.buffer.len() - self.mark();
                 if unfinished <= CHUNK_BYTES {
-                    // Read again at the next look: until its end is written, a line may still change.
+                    // An unterminated line may still change, so reread it next time.
                     self.forget_buffer();
                 }
                 return Ok(match opened {

@@ -29,7 +29,7 @@ fn lines(reader: &mut TextReader) -> Vec<String> {
 }
 
 #[test]
-fn appended_lines_follow_and_an_unfinished_one_waits() {
+fn reads_appended_lines_and_holds_partial_line() {
     let place = place();
     let mut reader = reader_at(&place.path, 0);
     assert_eq!(reader.read(10).unwrap(), (vec![], Seen::Missing));
@@ -56,7 +56,7 @@ fn a_position_resumes_within_the_file_and_batches_are_bounded() {
 }
 
 #[test]
-fn a_truncated_file_is_read_anew_at_the_second_look() {
+fn rereads_truncated_file_after_second_check() {
     let place = place();
     append(&place.path, "one\ntwo\n");
     let mut reader = reader_at(&place.path, 0);
@@ -67,7 +67,7 @@ fn a_truncated_file_is_read_anew_at_the_second_look() {
 }
 
 #[test]
-fn a_file_that_is_copied_over_slowly_is_read_on() {
+fn continues_after_slow_in_place_copy() {
     let place = place();
     append(&place.path, "one\ntwo\nthree\n");
     let mut reader = reader_at(&place.path, 0);
@@ -81,7 +81,7 @@ fn a_file_that_is_copied_over_slowly_is_read_on() {
 }
 
 #[test]
-fn a_file_shorter_than_a_stored_position_is_read_anew() {
+fn rereads_file_shorter_than_stored_position() {
     let place = place();
     append(&place.path, "one\n");
     let mut reader = reader_at(&place.path, 1000);
@@ -95,7 +95,7 @@ fn a_file_shorter_than_a_stored_position_is_read_anew() {
 }
 
 #[test]
-fn an_edited_copy_in_its_place_is_followed_on() {
+fn continues_in_edited_copy() {
     let place = place();
     append(&place.path, "one\ntwo\n");
     let mut reader = reader_at(&place.path, 0);
@@ -121,7 +121,7 @@ fn a_rotated_file_is_read_to_its_end_and_then_the_new_one() {
 }
 
 #[test]
-fn the_rest_of_a_finished_file_is_a_line_and_its_ending_no_other() {
+fn late_terminator_of_delivered_last_line_adds_no_line() {
     let place = place();
     append(&place.path, "one\ntwo");
     let mut reader = reader_at(&place.path, 0);
@@ -131,12 +131,12 @@ fn the_rest_of_a_finished_file_is_a_line_and_its_ending_no_other() {
     assert_eq!(reader.take_rest().unwrap(), None);
     append(&place.path, "\n\nthree\n");
     assert_eq!(lines(&mut reader), ["", "three"]);
-    // A reader that begins behind the rest, too.
+    // The same applies to a reader that starts after the unterminated line.
     assert_eq!(lines(&mut reader_at(&place.path, 7)), ["", "three"]);
 }
 
 #[test]
-fn folders_and_endless_lines_are_errors() {
+fn rejects_directories_and_oversized_lines() {
     let place = place();
     let folder = place.path.parent().unwrap().to_owned();
     let error = reader_at(&folder, 0).read(1).unwrap_err();
@@ -171,7 +171,7 @@ fn a_finished_file_may_end_with_a_carriage_return() {
 }
 
 #[test]
-fn a_mark_alone_is_no_unfinished_line() {
+fn lone_bom_is_not_a_partial_line() {
     let place = place();
     append(&place.path, "\u{feff}");
     let mut reader = reader_at(&place.path, 0);
@@ -182,7 +182,7 @@ fn a_mark_alone_is_no_unfinished_line() {
 }
 
 #[test]
-fn a_position_in_the_middle_of_a_utf16_line_feed_goes_on_after_it() {
+fn resumes_after_split_utf16_line_feed() {
     let place = place();
     let text: Vec<u8> = "\u{feff}a\nb\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
     std::fs::write(&place.path, &text).unwrap();

@@ -1,4 +1,5 @@
-//! Which connector writes which file in this process. The lock on a file does not say who holds it.
+//! Tracks which connector writes each file in this process, since file locks do not identify their
+//! holder.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
@@ -7,7 +8,7 @@ use parking_lot::Mutex;
 
 static WRITERS: Mutex<Vec<Weak<Writer>>> = Mutex::new(Vec::new());
 
-/// A task that has a file open. It is known until it is dropped.
+/// Registers a task as a file's writer until dropped.
 #[derive(Debug)]
 pub(super) struct Writer {
     connector: Arc<str>,

@@ -9,7 +9,7 @@ use super::schemaless::Schemaless;
 use crate::api::{DataError, Schema, Struct, Type, Value, logical};
 use crate::converters::base64;
 
-/// Reads a value, by its schema where there is one. Its depth is bounded by the JSON parser's.
+/// Decodes a value, using its schema if any. The JSON parser's depth limit bounds the recursion.
 pub(super) fn value(
     schema: Option<&Schema>,
     json: &Json,
@@ -111,7 +111,7 @@ fn map(schema: &Schema, json: &Json, replace_null: bool) -> Result<Value, DataEr
     Ok(Value::Map(pairs?))
 }
 
-/// Longest part of a broken value that an error shows.
+/// Maximum length of an invalid value quoted in an error.
 const MAX_SHOWN: usize = 60;
 
 fn shortened(json: &Json) -> String {

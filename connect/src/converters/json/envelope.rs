@@ -1,4 +1,5 @@
-//! The envelope `{"schema":…,"payload":…}`. One task's records mostly share a schema, so its text is written and parsed once.
+//! The envelope `{"schema":…,"payload":…}`. One task's records mostly share a schema, so its text
+//! is written and parsed once.
 
 use std::cell::OnceCell;
 
@@ -11,7 +12,8 @@ use crate::api::{DataError, Schema};
 const SCHEMA: &str = "schema";
 const PAYLOAD: &str = "payload";
 
-/// A payload with more opening brackets is parsed with its envelope, which counts towards the parser's limit of depth.
+/// Payloads with more opening brackets are parsed with the envelope, which counts towards the
+/// parser's depth limit.
 const MAX_BRACKETS: usize = 100;
 
 /// Writes and reads the envelopes of one converter.
@@ -27,12 +29,13 @@ pub(super) struct Envelopes {
 struct LastRead {
     json: Json,
     schema: Schema,
-    /// The text before the payload, made when the schema comes a second time. None if it is not read back as `json`.
+    /// The text before the payload, built on the schema's second use. `None` if it does not
+    /// round-trip to `json`.
     head: OnceCell<Option<String>>,
 }
 
 impl Envelopes {
-    /// Appends what comes before the payload.
+    /// Appends the envelope prefix.
     pub(super) fn begin(
         &self,
         out: &mut Vec<u8>,
@@ -50,7 +53,7 @@ impl Envelopes {
         out.extend_from_slice(head.as_bytes());
     }
 
-    /// The schema and the payload.
+    /// Parses an envelope into schema and payload.
     pub(super) fn open(&self, bytes: &[u8]) -> Result<(Option<Schema>, Json), DataError> {
         if let Some((schema, payload)) = self.open_known(bytes) {
             return Ok((Some(schema), payload));
@@ -59,7 +62,8 @@ impl Envelopes {
         Ok((schema.map(|json| self.schema_of(json)).transpose()?, payload))
     }
 
-    /// Parses only the payload, if the bytes are the last schema's head, one JSON value and a closing brace.
+    /// Parses only the payload, if the bytes are the last schema's head, one JSON value and a
+    /// closing brace.
     fn open_known(&self, bytes: &[u8]) -> Option<(Schema, Json)> {
         let last = self.read.lock();
         let LastRead { schema, head, .. } = last.as_ref()?;
@@ -134,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn a_known_schema_changes_no_result_and_no_error() {
+    fn schema_cache_does_not_change_results_or_errors() {
         let pieces = [
             "1",
             "null",

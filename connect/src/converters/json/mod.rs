@@ -1,4 +1,5 @@
-//! `org.apache.kafka.connect.json.JsonConverter`: JSON, alone or in an envelope `{"schema":…,"payload":…}`.
+//! `org.apache.kafka.connect.json.JsonConverter`: JSON, alone or in an envelope
+//! `{"schema":…,"payload":…}`.
 
 mod decode;
 mod envelope;
@@ -21,13 +22,13 @@ const CACHE_SIZE: &str = "schemas.cache.size";
 const DECIMAL_FORMAT: &str = "decimal.format";
 const REPLACE_NULL: &str = "replace.null.with.default";
 
-/// A record begins with room for the one before it and a little more, so that most are written without growing.
+/// Capacity reserved beyond the previous record's size, to avoid most reallocations.
 const SPARE_BYTES: usize = 64;
 
-/// One large record must not make the next ones large.
+/// Caps preallocation after a large record.
 const MAX_INITIAL_BYTES: usize = 2048;
 
-/// How a decimal is written; both forms are read.
+/// The output format of decimals. Both are accepted on input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DecimalFormat {
     /// A string: the unscaled value's bytes in base64.
@@ -77,7 +78,7 @@ impl JsonConverter {
     }
 
     fn read(&self, bytes: Option<&Bytes>) -> Result<SchemaAndValue, DataError> {
-        // Some senders write nothing at all where a tombstone is meant.
+        // Some producers send empty bytes as a tombstone.
         let Some(bytes) = bytes.filter(|bytes| !bytes.is_empty()) else {
             return Ok(SchemaAndValue::NULL);
         };
@@ -92,7 +93,7 @@ impl JsonConverter {
 }
 
 fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DataError> {
-    // One check of the whole is quicker than one of each string. The parser names the place of a wrong byte.
+    // Validating UTF-8 once is faster than per string. On failure, the parser reports the position.
     let parsed = match str::from_utf8(bytes) {
         Ok(text) => serde_json::from_str(text),
         Err(_) => serde_json::from_slice(bytes),
@@ -129,10 +130,10 @@ impl HeaderConverter for JsonConverter {
 pub struct JsonPlugin;
 
 impl JsonPlugin {
-    /// Makes the converter itself, for use as a header converter too.
+    /// Creates the concrete converter, which also works as a header converter.
     ///
     /// # Errors
-    /// When a value of the configuration does not work.
+    /// If the configuration is invalid.
     pub fn converter(config: &Config) -> Result<JsonConverter, DataError> {
         let (parsed, problems) = JsonPlugin.config_def().parse(config);
         if let Some(problem) = problems.into_iter().next() {
@@ -207,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_in_an_envelope_is_what_kafka_writes() {
+    fn envelope_matches_kafka() {
         let value = SchemaAndValue::new(Schema::string(), Value::string("foo \"bar\""));
         assert_eq!(
             text(&enveloped(), &value),
@@ -217,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn a_struct_of_everything_comes_back() {
+    fn struct_of_all_types_round_trips() {
         let schema = SchemaBuilder::structure()
             .name("all")
             .version(3)
@@ -278,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_schema_types_are_jsons() {
+    fn schemaless_values_use_json_types() {
         let back = read(&plain(), r#"{"a":1,"b":[true,null,1.5,"x"]}"#).unwrap();
         assert_eq!(back.schema, None);
         assert_eq!(

@@ -52,7 +52,7 @@ pub(super) fn to_json(schema: &Schema, decimals: DecimalFormat) -> Json {
     Json::Object(out)
 }
 
-/// Null when the default is no value of its schema.
+/// Returns null if the default does not match its schema.
 fn default_to_json(schema: &Schema, value: &Value, decimals: DecimalFormat) -> Json {
     let mut out = Vec::new();
     match decimals.encoder(false).write(&mut out, Some(schema), value) {

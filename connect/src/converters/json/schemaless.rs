@@ -1,4 +1,4 @@
-//! JSON text to values without a schema, with no tree of JSON in between.
+//! Parses JSON directly into schemaless values, without an intermediate tree.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -8,10 +8,10 @@ use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 
 use crate::api::Value;
 
-/// Room that an object gets with its first field.
+/// Initial capacity of a non-empty object.
 const USUAL_FIELDS: usize = 8;
 
-/// The names of an object with more fields are compared by a hash table.
+/// Objects with more fields are deduplicated with a hash table.
 const FEW_FIELDS: usize = 16;
 
 /// A value that is read from any JSON. Its depth is bounded by the JSON parser's.
@@ -92,7 +92,7 @@ fn has_repeated_name(fields: &[(Value, Value)]) -> bool {
     numbered.any(|(at, (name, _))| fields[..at].iter().any(|(other, _)| text(other) == text(name)))
 }
 
-/// A name keeps its first place and its last value.
+/// Deduplicates fields, keeping each name's first position and last value.
 fn without_repeated_names(fields: Vec<(Value, Value)>) -> Vec<(Value, Value)> {
     let mut firsts = HashMap::with_capacity(fields.len());
     let places = fields.iter().map(|(name, _)| {
@@ -137,7 +137,7 @@ mod tests {
         }
     }
 
-    /// The tree has each name once, and its numbers are sorted into kinds.
+    /// The tree deduplicates names and classifies numbers.
     #[test]
     fn text_gives_the_same_value_as_its_tree() {
         let mut random = fastrand::Rng::with_seed(1);
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn a_whole_number_beyond_64_bits_with_a_sign_is_a_float() {
+    fn integer_beyond_i64_becomes_float() {
         let read = |text| serde_json::from_str::<Schemaless>(text).unwrap().0;
         assert_eq!(read("9223372036854775807"), Value::Int64(i64::MAX));
         assert_eq!(read("9223372036854775808"), Value::Float64(2f64.powi(63)));

@@ -1,4 +1,4 @@
-//! The leader's part in exactly-once sources (KIP-618): it fences earlier leaders, and the producers of earlier tasks.
+//! Fencing of previous leaders and task producers, for exactly-once sources (KIP-618).
 
 use axum::http::Method;
 use client::{
@@ -11,14 +11,15 @@ use crate::herder::HerderError;
 use crate::herder::service::Started;
 use crate::runtime::fencing::fence_tasks;
 
-/// Longest transaction on the config topic. A lone worker that was killed during one waits so long at its next start.
+/// Transaction timeout on the config topic. A lone worker killed mid-transaction waits this long on
+/// restart.
 const WRITE_TIMEOUT_MS: u32 = 20_000;
 
-/// The producer with which a leader writes the config topic. All workers of a group have the same transactional id for it.
+/// The leader's config topic producer. All workers in a group share its transactional ID.
 pub(crate) type LeaderProducer = tokio::sync::Mutex<Option<TransactionalProducer>>;
 
 impl Started {
-    /// Fences the last leader, so that it writes no more configurations. For a worker that becomes the leader.
+    /// Fences the previous leader's config writes. Called on becoming leader.
     pub(crate) async fn fence_last_leader(&self) -> Result<(), HerderError> {
         if !self.shared.settings.group().fences_leaders {
             return Ok(());
@@ -31,7 +32,7 @@ impl Started {
         Ok(())
     }
 
-    /// Aborts the transaction of a write that has failed or whose caller has gone: nobody can read past it.
+    /// Aborts the transaction of a failed or cancelled write, which would block readers.
     pub(super) async fn abort_abandoned_write(&self) -> Result<(), HerderError> {
         if self.shared.settings.group().fences_leaders {
             let mut producer = self.leader_producer.lock().await;
@@ -52,18 +53,19 @@ impl Started {
         Ok(producer)
     }
 
-    /// Writes all records or none, and returns when they are read back.
+    /// Writes records atomically and waits until they are read back.
     pub(super) async fn write_in_transaction(
         &self,
         records: Vec<(String, Option<String>)>,
     ) -> Result<(), HerderError> {
         let mut kept = self.leader_producer.lock().await;
-        // A producer that has failed, or whose caller has gone, is not put back. The next one aborts what it has left open.
+        // After a failure or cancellation the producer is dropped. Its successor aborts the open
+        // transaction.
         let producer = match kept.take() {
             Some(producer) => producer,
             None => self.new_leader_producer().await?,
         };
-        // After the producer is initialised: a later leader's then fences it.
+        // Check after initializing the producer, so that any later leader fences it.
         if !self.role.borrow().leads() {
             return Err(rebalancing());
         }
@@ -82,7 +84,8 @@ impl Started {
         Ok(self.config_log.read_to_end().await?)
     }
 
-    /// Has the leader fence the producers of a connector's earlier tasks, unless it has since the last task configurations.
+    /// Asks the leader to fence a connector's previous task producers, unless already done for the
+    /// current task configs.
     pub(crate) async fn fence_earlier_tasks(
         &self,
         name: &str,
@@ -92,7 +95,7 @@ impl Started {
         if self.forward_to_leader(&request, forward).await? {
             return Ok(());
         }
-        // A second round beside this one would fence the tasks that this one lets start.
+        // A concurrent round would fence the tasks that this round allows to start.
         let round = self.task_counts.fencing_lock(name);
         let _one_round = round.lock().await;
         let group = self.shared.settings.tasks.group_id.lock().clone();

@@ -1,4 +1,4 @@
-//! Requests that another worker has to answer: the leader, or the owner of a connector or task.
+//! Forwards requests to the leader or to the owner of a connector or task.
 
 use std::time::Duration;
 
@@ -14,12 +14,12 @@ use crate::herder::service::Started;
 
 /// How long a request waits for a rebalance to end.
 pub(crate) const REBALANCE_WAIT: Duration = Duration::from_secs(10);
-/// How long to wait before a leader that has refused the connection is tried again.
+/// Delay before retrying a connection to the leader.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_ANSWER_BYTES: usize = 8 << 20;
 
-/// Kafka's query parameter `forward`: a request is passed on twice at most.
+/// Kafka's `forward` query parameter, which limits a request to two hops.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Forward {
     #[default]
@@ -32,7 +32,7 @@ pub(crate) enum Forward {
 #[derive(Debug)]
 pub(crate) struct Request {
     method: Method,
-    /// With its query.
+    /// The path and query.
     path: String,
     body: Vec<u8>,
     is_signed: bool,
@@ -47,7 +47,7 @@ impl Request {
         Request { body: body.to_string().into_bytes(), ..self }
     }
 
-    /// Whether the worker vouches for the request with the session key.
+    /// Sets whether to sign the request with the session key.
     pub(crate) fn signed(self, is_signed: bool) -> Request {
         Request { is_signed, ..self }
     }
@@ -68,13 +68,14 @@ pub(crate) fn rebalancing() -> HerderError {
     HerderError::Conflict("The workers are rebalancing; send the request again".to_owned())
 }
 
-/// For a request that was on its way to a worker when another became responsible. A client must not repeat it blindly, as it may a 409.
+/// Returns the error for a request that was in flight when ownership changed. Unlike a 409, it is
+/// not safe to retry blindly.
 pub(crate) fn interrupted() -> HerderError {
     let why = "The workers began to rebalance during the request; it may have taken effect";
     HerderError::Timeout(why.to_owned())
 }
 
-/// The way to other workers.
+/// A client for other workers.
 #[derive(Debug)]
 pub(crate) struct Peers {
     pub(crate) keys: SessionKeys,
@@ -86,8 +87,8 @@ impl Peers {
         Peers { keys, http }
     }
 
-    /// The answer of the worker at `url`; `None` if the request has not reached it. A worker's id does not show whether it has TLS, so
-    /// a worker that asks for TLS gets the request again with it.
+    /// Sends a request to the worker at `url`. Returns `None` if it was not delivered. Retries with
+    /// TLS if required, since worker IDs do not indicate the scheme.
     pub(crate) async fn send(
         &self,
         url: &str,
@@ -143,7 +144,8 @@ impl Peers {
     }
 }
 
-/// Without idle connections: a request that fails on one may or may not have arrived.
+/// Disables connection reuse, since a request that fails on an idle connection may or may not have
+/// arrived.
 pub(crate) fn peer_client(properties: &Config) -> Result<reqwest::Client, SettingsError> {
     http_login::peer_client(properties, |client| {
         client
@@ -171,8 +173,8 @@ fn outcome(status: StatusCode, body: Json) -> Result<Json, HerderError> {
 }
 
 impl Started {
-    /// Has the leader carry out a request, and waits until this worker knows what it wrote. False if this worker is the leader:
-    /// then nothing was done.
+    /// Forwards a request to the leader and waits until its writes are visible locally. Does
+    /// nothing and returns `false` if this worker is the leader.
     pub(crate) async fn forward_to_leader(
         &self,
         request: &Request,
@@ -198,7 +200,7 @@ impl Started {
             if Instant::now() >= deadline {
                 return Err(rebalancing());
             }
-            // A leader that starts again under its URL does not change the role.
+            // A leader that restarts at the same URL causes no role change.
             timeout(RETRY_DELAY, roles.changed()).await.ok();
         }
     }

@@ -1,12 +1,14 @@
-//! What the herder does because there are other workers: only the leader writes the config topic, and the others ask it to.
+//! Coordination between workers. Only the leader writes the config topic, and the others forward
+//! requests to it.
 //!
-//! * `role`: who leads, and until when this worker may run anything.
+//! * `role`: the current leader and this worker's lease.
 //! * `forward`: requests to other workers.
 //! * `session_key`: the key with which workers sign them.
 //! * `writes`: reading the config topic to its end, and writing it.
-//! * `producers`: nothing is sent to the config and offset topics after the lease.
-//! * `fencing`, `task_counts`: what exactly-once sources need of the leader.
-//! * `owner`: what a running task asks its worker.
+//! * `producers`: producers that stop writing to the config and offset topics when the lease
+//!   expires.
+//! * `fencing`, `task_counts`: leader support for exactly-once sources.
+//! * `owner`: the worker's interface for running tasks.
 
 mod fencing;
 mod forward;

@@ -1,4 +1,4 @@
-//! What a running task asks its worker.
+//! The worker's interface for running tasks.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::runtime::owner::TaskOwner;
 #[derive(Debug)]
 pub(crate) struct Owner {
     worker: Arc<Started>,
-    /// The one that the worker had when the run began.
+    /// The worker's lease when the run started.
     lease: Lease,
     id: TaskId,
     spec: TaskSpec,
@@ -41,12 +41,13 @@ impl TaskOwner for Owner {
     fn fence_predecessors(&self) -> BoxFuture<'_, Result<(), ConnectError>> {
         Box::pin(async {
             loop {
-                // Fencing holds locks that the worker needs to join its group, so it must not be suspended with the task.
+                // Fencing holds locks that the worker needs to join its group, so it must not be
+                // suspended with the task.
                 let (worker, name) = (Arc::clone(&self.worker), self.id.connector.clone());
                 let attempt = tokio::spawn(fence_within(self.lease.clone(), worker, name));
                 match AbortOnDropHandle::new(attempt).await {
                     Ok(Some(fenced)) => return fenced.map_err(not_fenced),
-                    // The task is polled, so the lease holds again.
+                    // The task is being polled, so the lease is valid again.
                     Ok(None) => {}
                     Err(_) => return Err(not_fenced(HerderError::Closed)),
                 }
@@ -64,7 +65,7 @@ impl TaskOwner for Owner {
     }
 }
 
-/// `None` if the lease runs out first.
+/// Returns `None` if the lease expires first.
 async fn fence_within(
     lease: Lease,
     worker: Arc<Started>,

@@ -1,4 +1,4 @@
-//! The producers for what a worker may write only under its lease.
+//! Producers for writes that require a lease.
 
 use std::sync::Arc;
 
@@ -40,7 +40,7 @@ struct LeadersLease {
 }
 
 impl LeadersLease {
-    /// `None` if another worker leads first, or this one ends.
+    /// Returns `None` if another worker becomes leader or this one shuts down first.
     async fn unless_deposed<T>(&self, waiting: impl Future<Output = T>) -> Option<T> {
         let mut roles = self.roles.clone();
         tokio::select! {
@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_leaders_write_outlasts_a_rebalance_and_ends_as_soon_as_another_worker_leads() {
+    fn leader_write_survives_rebalance_but_not_leader_change() {
         let role = watch::Sender::new(Role::default());
         let permit = LeadersLease { lease: Lease::Unlimited, roles: role.subscribe() };
         let mut run_out = permit.run_out();

@@ -1,4 +1,4 @@
-//! Who leads the group, and until when this worker may run what it was assigned.
+//! The group's leader and this worker's lease.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -6,13 +6,13 @@ use std::time::Instant;
 use connect_group::Work;
 use tokio::sync::watch;
 
-/// A worker's right to run its connectors and tasks. It may run out and be extended later. Once it is revoked, it stays
-/// so: what is assigned later has a new one.
+/// A worker's permission to run its connectors and tasks. An expired lease can be extended.
+/// Revocation is permanent, and later assignments get a new lease.
 #[derive(Clone, Debug)]
 pub(crate) enum Lease {
     /// The worker has no group.
     Unlimited,
-    /// The time before which the coordinator does not expel the worker; none when the lease is revoked.
+    /// The earliest time the coordinator can expel the worker, or `None` if revoked.
     Until(watch::Sender<Option<Instant>>),
 }
 
@@ -32,14 +32,14 @@ impl Lease {
         matches!(self, Lease::Until(end) if end.borrow().is_none())
     }
 
-    /// Moves the end, earlier or later, or revokes the lease with `None`.
+    /// Sets the expiry time, or revokes the lease with `None`.
     pub(crate) fn set_end(&self, new: Option<Instant>) {
         if let Lease::Until(end) = self {
             end.send_modify(|end| *end = end.and(new));
         }
     }
 
-    /// Waits until the lease does not hold.
+    /// Waits until the lease expires or is revoked.
     pub(crate) async fn run_out(&self) {
         let Lease::Until(end) = self else { return std::future::pending().await };
         let mut changes = end.subscribe();
@@ -50,7 +50,7 @@ impl Lease {
         }
     }
 
-    /// Waits until the lease holds or is revoked, and returns whether it holds.
+    /// Waits until the lease is valid (`true`) or revoked (`false`).
     pub(crate) async fn is_extended(&self) -> bool {
         let Lease::Until(end) = self else { return true };
         let mut end = end.subscribe();
@@ -62,25 +62,25 @@ impl Lease {
 /// The worker that writes the config topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Leader {
-    /// This worker is in no generation of its group.
+    /// This worker is not part of a generation.
     Unknown,
     This,
-    /// The URL of its REST API.
+    /// The leader's REST URL.
     At(String),
 }
 
-/// What a worker is in its group at present.
+/// A worker's current role in its group.
 #[derive(Clone, Debug)]
 pub(crate) struct Role {
     pub(crate) leader: Leader,
     pub(crate) lease: Lease,
-    /// Whether requests between workers must be signed: they need not when the group's protocol is not `sessioned`.
+    /// Whether inter-worker requests must be signed, as under the `sessioned` protocol.
     pub(crate) requires_signatures: bool,
-    /// What other workers may be running. Only the leader knows that.
+    /// Jobs that other workers may be running. Known only to the leader.
     pub(crate) jobs_of_others: Option<Arc<Work>>,
 }
 
-/// That of a worker without a group.
+/// The role of a worker without a group.
 impl Default for Role {
     fn default() -> Role {
         Role {
@@ -98,7 +98,8 @@ impl Role {
         Role { leader: Leader::Unknown, lease, requires_signatures: true, jobs_of_others: None }
     }
 
-    /// Whether it is known that no other worker has a task of a connector: not one that is still starting or stopping, either.
+    /// Returns whether it is certain that no other worker has a task of the connector, even one
+    /// starting or stopping.
     pub(crate) fn others_have_no_tasks_of(&self, connector: &str) -> bool {
         (self.jobs_of_others.as_ref()).is_some_and(|jobs| {
             !jobs.iter().any(|job| job.is_task() && job.connector() == connector)

@@ -1,5 +1,6 @@
-//! The key with which workers sign their requests to each other (KIP-507). The leader writes it to the config topic, as
-//! `session-key`: `{"key":"<base64>","algorithm":"HmacSHA256","creation-timestamp":ms}`.
+//! The key with which workers sign their requests to each other (KIP-507). The leader writes it to
+//! the config topic, as `session-key`:
+//! `{"key":"<base64>","algorithm":"HmacSHA256","creation-timestamp":ms}`.
 
 use std::sync::Arc;
 
@@ -50,7 +51,7 @@ impl Signature {
 pub(crate) struct SessionKeys(Arc<Mutex<Option<SessionKey>>>);
 
 impl SessionKeys {
-    /// Takes a record of the config topic. False when it is of another kind.
+    /// Applies a config topic record. Returns `false` if it is not a session key.
     pub(crate) fn take(&self, record: &LogRecord) -> bool {
         if record.key.as_deref() != Some(RECORD_KEY.as_bytes()) {
             return false;
@@ -66,7 +67,7 @@ impl SessionKeys {
         self.0.lock().is_some()
     }
 
-    /// The record of a new key, if there is none or it is older than `ttl_ms`. Keys do not expire when that is 0.
+    /// Returns a new key record if the key is missing or older than `ttl_ms`. 0 disables expiry.
     pub(super) fn renewal(&self, now_ms: i64, ttl_ms: u64) -> Option<(String, Option<String>)> {
         let policy = KeyPolicy { algorithm: ALGORITHM.to_owned(), size_bits: None, ttl_ms };
         let created_ms = self.0.lock().as_ref().map(|key| key.created_ms);
@@ -125,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn a_signature_holds_for_its_body_until_the_key_is_renewed() {
+    fn signature_is_valid_for_its_body_until_key_rotation() {
         let keys = SessionKeys::default();
         assert!(keys.sign(b"[]").is_none());
         take(&keys, keys.renewal(1000, 60).unwrap());

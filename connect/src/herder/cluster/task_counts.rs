@@ -1,5 +1,5 @@
-//! How many tasks of each exactly-once source may have producers (KIP-618). The leader writes `tasks-fencing-<name>`:
-//! `{"task-count":n}` to the config topic once it has fenced those of all earlier task configurations.
+//! Task counts of exactly-once sources (KIP-618). The leader writes `tasks-fencing-<name>`:
+//! `{"task-count":n}` to the config topic after fencing the producers of all previous task configs.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,19 +12,20 @@ use crate::kafka::LogRecord;
 
 const RECORD_PREFIX: &str = "tasks-fencing-";
 
-/// What the config topic says of one connector. It outlives the connector, as that one's producers may.
+/// A connector's fencing state. It outlives the connector, as the producers may.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct TaskCount {
     /// The tasks that were last allowed to start.
     tasks: u32,
     /// Whether no task configurations were committed since.
     pub(super) is_current: bool,
-    /// How often some were committed since.
+    /// Number of task config commits since then.
     commits: u64,
 }
 
 impl TaskCount {
-    /// How many producers must be fenced before `tasks` new tasks may start. An only task fences its only predecessor itself.
+    /// Returns the number of producers to fence before starting `tasks` tasks. A single task fences
+    /// a single predecessor itself.
     pub(super) fn to_fence(self, tasks: u32) -> u32 {
         if (self.tasks, tasks) == (1, 1) { 0 } else { self.tasks }
     }
@@ -46,14 +47,14 @@ impl TaskCounts {
         self.counts.lock().get(name).copied().unwrap_or_default()
     }
 
-    /// The lock of whoever fences a connector's tasks.
+    /// Returns the lock that serializes fencing for a connector.
     pub(super) fn fencing_lock(&self, name: &str) -> Arc<tokio::sync::Mutex<()>> {
         let mut locks = self.fencing.lock();
         locks.retain(|_, lock| Arc::strong_count(lock) > 1);
         Arc::clone(locks.entry(name.to_owned()).or_default())
     }
 
-    /// Looks at every record of the config topic.
+    /// Updates the counts from a config topic record.
     pub(crate) fn observe(&self, record: &LogRecord) {
         let key = record.key.as_deref().and_then(|key| std::str::from_utf8(key).ok());
         let key = key.unwrap_or_default();
@@ -80,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_count_holds_until_the_next_commit() {
+    fn count_is_current_until_next_commit() {
         let counts = TaskCounts::default();
         let observe = |(key, value): (String, Option<String>)| {
             counts.observe(&LogRecord { key: Some(key.into()), value: value.map(Into::into) });

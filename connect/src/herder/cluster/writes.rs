@@ -17,17 +17,17 @@ use crate::herder::service::Started;
 use crate::herder::{HerderError, TargetState};
 use crate::kafka::StoreError;
 
-/// How long a request may wait for the config topic, as Kafka's.
+/// Timeout for a request's config topic operations, as in Kafka.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(90);
 
 impl Started {
-    /// Waits until the machine knows everything that is in the config topic now.
+    /// Waits until the state machine has caught up with the config topic.
     pub(crate) async fn read_configs(&self) -> Result<(), HerderError> {
         self.config_log.read_to_end().await?;
         self.wait_until_handled().await
     }
 
-    /// Waits until the machine knows everything that is in the status topic now.
+    /// Waits until the state machine has caught up with the status topic.
     pub(crate) async fn read_statuses(&self) -> Result<(), HerderError> {
         if let Some(log) = &self.status_log {
             log.read_to_end().await?;
@@ -35,13 +35,15 @@ impl Started {
         self.wait_until_handled().await
     }
 
-    /// As [`Started::read_configs`], for a request. A leader needs it too: it may not have read all that the last one wrote.
+    /// Like [`Started::read_configs`], for a request. Even a leader may lag behind its
+    /// predecessor's writes.
     pub(crate) async fn catch_up(&self) -> Result<(), HerderError> {
         self.abort_abandoned_write().await?;
         self.read_configs().await
     }
 
-    /// Returns when this worker leads and knows the whole config topic. It waits for a rebalance to end.
+    /// Waits for any rebalance, then until this worker is leader and has read the whole config
+    /// topic.
     pub(crate) async fn catch_up_as_leader(&self) -> Result<(), HerderError> {
         let (mut roles, deadline) = (self.role.subscribe(), Instant::now() + REBALANCE_WAIT);
         loop {
@@ -56,14 +58,14 @@ impl Started {
         }
     }
 
-    /// Takes the lock on writing. What the machine then says of configurations holds until it is released.
+    /// Acquires the write lock. The state machine's configs stay current while it is held.
     pub(crate) async fn lock_writing(&self) -> Result<MutexGuard<'_, ()>, HerderError> {
         let guard = self.writing.lock().await;
         self.catch_up_as_leader().await?;
         Ok(guard)
     }
 
-    /// Writes records to the config topic as the leader, and returns when the machine has taken them in.
+    /// Writes config records as the leader and waits until the state machine has applied them.
     pub(crate) async fn write(&self, records: &[ConfigRecord]) -> Result<(), HerderError> {
         self.write_as_leader(records.iter().map(ConfigRecord::encode).collect()).await
     }
@@ -86,7 +88,7 @@ impl Started {
         self.wait_until_handled().await
     }
 
-    /// Gives `writing` up at the request's time limit, or when the lease runs out: another worker may lead before it is extended.
+    /// Cancels `writing` on request timeout or lease expiry, after which another worker may lead.
     pub(crate) async fn write_for_request(
         &self,
         writing: impl Future<Output = Result<(), HerderError>>,
@@ -103,7 +105,7 @@ impl Started {
         within_timeout(async { Ok(self.config_log.write(records).await?) }).await
     }
 
-    /// Has the configurations of a connector's tasks written, by this worker or by the leader.
+    /// Writes a connector's task configs, directly or through the leader.
     pub(crate) async fn put_task_configs(
         &self,
         name: &str,
@@ -115,19 +117,19 @@ impl Started {
         if self.forward_to_leader(&request, forward).await? {
             return Ok(());
         }
-        // Not under the lock on writing: who holds it may be waiting for the connector to stop.
+        // Avoid the write lock, whose holder may be waiting for the connector to stop.
         let _one_at_a_time = self.writing_tasks.lock().await;
         self.catch_up_as_leader().await?;
         let target = self.machine.lock().config().get(name).map(|entry| entry.target);
         match target {
             None => Err(HerderError::NotFound(format!("Connector {name} not found"))),
-            // Its worker has yet to read that it is stopped.
+            // The connector's worker has not seen the stop yet.
             Some(TargetState::Stopped) if !configs.is_empty() => Ok(()),
             Some(_) => self.write(&ConfigRecord::of_tasks(name, configs)).await,
         }
     }
 
-    /// Writes a new session key, if one is due, and returns whether it has. For the leader.
+    /// Rotates the session key if due, and returns whether it did. Leader only.
     pub(crate) async fn renew_session_key(&self) -> Result<bool, HerderError> {
         let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
         let now_ms = i64::try_from(now.as_millis()).unwrap_or(i64::MAX);
@@ -137,13 +139,13 @@ impl Started {
         }
     }
 
-    /// Gives the machine an event, and waits until it is handled.
+    /// Sends an event to the state machine and waits until it is handled.
     pub(crate) async fn handle(&self, event: Event) -> Result<(), HerderError> {
         self.events.send(Message::Event(event)).await.map_err(|_| HerderError::Closed)?;
         self.wait_until_handled().await
     }
 
-    /// Gives the machine what the group has assigned, and waits until it has that.
+    /// Sends an assignment to the state machine and waits until it is applied.
     pub(crate) async fn assign(&self, share: Share) -> Result<(), HerderError> {
         let (done, handled) = oneshot::channel();
         self.shares.send((share, done)).await.map_err(|_| HerderError::Closed)?;
@@ -182,7 +184,7 @@ fn not_written(error: StoreError) -> HerderError {
     }
 }
 
-/// A producer itself waits for as long as the cluster is away.
+/// Adds a timeout, since the producer waits indefinitely for an unavailable cluster.
 async fn within_timeout(
     writing: impl Future<Output = Result<(), HerderError>>,
 ) -> Result<(), HerderError> {
@@ -196,7 +198,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_write_of_a_request_ends_when_the_lease_runs_out() {
+    async fn lease_expiry_cancels_request_write() {
         let now = std::time::Instant::now();
         let lease = Lease::until(now + Duration::from_secs(3600));
         within_lease(&lease, async { Ok(()) }).await.unwrap();

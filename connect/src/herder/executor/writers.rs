@@ -16,15 +16,15 @@ use crate::herder::outbox::Outbox;
 use crate::herder::service::Started;
 use crate::kafka::TopicLog;
 
-/// How long to wait before task configurations that could not be written are made anew.
+/// Backoff before regenerating task configs after a failed write.
 const WRITE_BACK_OFF: Duration = Duration::from_secs(1);
 
-/// Task configurations on their way to the config topic, by connector.
+/// Pending task config writes, by connector.
 pub(super) type ConfigOutbox = Outbox<String, (Epoch, Vec<ConfigRecord>)>;
-/// Statuses on their way to the status topic, by record key.
+/// Pending status writes, by record key.
 pub(super) type StatusOutbox = Outbox<String, Option<String>>;
 
-/// Writes task configurations; those that cannot be written are asked for again.
+/// Writes task configs, requesting reconfiguration on failure.
 pub(super) async fn write_configs(
     outbox: Arc<ConfigOutbox>,
     log: TopicLog,
@@ -56,7 +56,7 @@ pub(super) async fn write_configs(
     }
 }
 
-/// Writes statuses. One that cannot be written is lost; the next change of the same status replaces it.
+/// Writes statuses. Failed writes are dropped and superseded by the next change.
 pub(super) async fn write_statuses(outbox: Arc<StatusOutbox>, producer: Producer, topic: Str) {
     while let Some(statuses) = outbox.take().await {
         let mut deliveries = Vec::with_capacity(statuses.len());

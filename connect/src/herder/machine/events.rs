@@ -1,4 +1,4 @@
-//! Events change what is known: of the two topics, and of what runs.
+//! Applies events from the config and status topics and from running jobs.
 
 use super::super::config_record::ConfigRecord;
 use super::super::names::TaskId;
@@ -101,7 +101,8 @@ impl Machine {
         }
     }
 
-    /// Writes a connector's task configurations again after others were committed: those of a former owner may come late.
+    /// Rewrites task configs if different ones were committed, since a previous owner's may arrive
+    /// late.
     fn check_commit(&mut self, name: &str, out: &mut Vec<Command>) {
         let Some(run) = self.connectors.get_mut(name) else { return };
         run.proposed = None;
@@ -182,7 +183,7 @@ impl Machine {
         }
     }
 
-    /// Writes the task configurations when they are not those that hold already.
+    /// Writes task configs if they differ from the current ones.
     fn propose(&mut self, name: &str, epoch: Epoch, configs: Vec<Config>, out: &mut Vec<Command>) {
         let Some(run) = self.connectors.get_mut(name).filter(|run| run.epoch == epoch) else {
             return;

@@ -1,4 +1,4 @@
-//! What the herder's machine is given, and what it commands.
+//! Events and commands of the herder's state machine.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use crate::config::Config;
 
 pub use crate::runtime::event::{Epoch, TaskSpec};
 
-/// What has happened.
+/// An input to the state machine.
 #[derive(Clone, Debug)]
 pub enum Event {
     /// A record of the config topic, in order.
@@ -31,13 +31,13 @@ pub enum Event {
         name: String,
         epoch: Epoch,
     },
-    /// The connector has split its work.
+    /// The connector has generated task configs.
     TaskConfigs {
         name: String,
         epoch: Epoch,
         configs: Vec<Config>,
     },
-    /// The connector wants to split its work anew, or what it had split could not be written.
+    /// The connector requested reconfiguration, or writing its task configs failed.
     ReconfigurationRequested {
         name: String,
         epoch: Epoch,
@@ -55,7 +55,7 @@ pub enum Event {
         id: TaskId,
         epoch: Epoch,
     },
-    /// What a running task waits for.
+    /// A running task reports what it is waiting for.
     TaskNote {
         id: TaskId,
         epoch: Epoch,
@@ -71,11 +71,11 @@ pub enum Event {
     RestartTask {
         id: TaskId,
     },
-    /// The worker is about to end: stop everything.
+    /// The worker is shutting down.
     Closing,
 }
 
-/// What is to be done.
+/// An action for the executor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
     StartConnector {

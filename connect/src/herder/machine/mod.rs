@@ -1,8 +1,9 @@
-//! The herder's decisions: records and events in, commands out. No I/O, no clock, no task.
+//! The herder's state machine. It turns records and events into commands, without I/O, clocks or
+//! async tasks.
 //!
-//! What should run is what the config topic says ([`ConfigState`]); events say what runs. After each event
-//! [`Machine::handle`] compares the two and commands what brings them together, so the order in which things happen does
-//! not matter. Everything that runs has an epoch: an event of an epoch that is no longer there is old and says nothing.
+//! The config topic ([`ConfigState`]) gives the desired state, and events give the actual state.
+//! [`Machine::handle`] reconciles them after each event, so event order does not matter. Every run
+//! has an epoch, and events from stale epochs are ignored.
 //!
 //! A worker without a group runs every connector and task. One in a group runs its [`Share`].
 
@@ -47,7 +48,7 @@ struct ConnectorRun {
     restart: bool,
     /// Task configurations that were written and have not been read back.
     proposed: Option<Vec<Config>>,
-    /// The task configurations that it has made last.
+    /// The most recently generated task configs.
     tasks: Option<Vec<Config>>,
 }
 
@@ -70,10 +71,10 @@ pub struct Machine {
     tasks: BTreeMap<TaskId, TaskRun>,
     ownership: Ownership,
     reported: BTreeMap<StatusKey, Status>,
-    /// What runs here, and has its status from this worker.
+    /// Local jobs whose status this worker has written.
     written: BTreeSet<StatusKey>,
     topics: BTreeMap<String, BTreeMap<String, TopicUse>>,
-    /// Connectors and tasks that a person restarts: RESTARTING until they run again.
+    /// Connectors and tasks restarted by a user, shown as RESTARTING until they run again.
     restarting: BTreeSet<StatusKey>,
     replayed: bool,
     closing: bool,
@@ -81,12 +82,12 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// The herder of a worker in a group: it runs nothing before [`Machine::assign`].
+    /// Creates the herder of a group member. It runs nothing until [`Machine::assign`].
     pub fn in_group(worker_id: &str) -> Machine {
         Machine { ownership: Ownership::Share(Share::default()), ..Machine::new(worker_id) }
     }
 
-    /// The herder of a worker without a group.
+    /// Creates the herder of a worker without a group.
     pub fn new(worker_id: &str) -> Machine {
         Machine {
             worker_id: worker_id.to_owned(),
@@ -112,22 +113,22 @@ impl Machine {
         self.replayed
     }
 
-    /// Whether nothing runs any more.
+    /// Returns whether shutdown has completed.
     pub fn is_closed(&self) -> bool {
         self.closing && self.connectors.is_empty() && self.tasks.is_empty()
     }
 
-    /// The last status of a connector or task.
+    /// Returns the latest status of a connector or task.
     pub fn status(&self, key: &StatusKey) -> Option<&Status> {
         self.reported.get(key)
     }
 
-    /// The statuses of a connector's tasks, in order.
+    /// Returns a connector's task statuses, in order.
     pub fn task_statuses(&self, name: &str) -> Vec<(&TaskId, &Status)> {
         self.all_task_statuses().filter(|(id, _)| id.connector == name).collect()
     }
 
-    /// The statuses of all tasks, in order.
+    /// Returns all task statuses, in order.
     pub fn all_task_statuses(&self) -> impl Iterator<Item = (&TaskId, &Status)> {
         self.reported.iter().filter_map(|(key, status)| match key {
             StatusKey::Task(id) => Some((id, status)),
@@ -135,29 +136,30 @@ impl Machine {
         })
     }
 
-    /// Whether a run of a connector has not ended.
+    /// Returns whether the connector's run with this epoch is still active.
     pub(crate) fn has_run(&self, name: &str, epoch: Epoch) -> bool {
         self.connectors.get(name).is_some_and(|run| run.epoch == epoch)
     }
 
-    /// What a task waits for.
+    /// Returns what a task is waiting for.
     pub fn note(&self, id: &TaskId) -> Option<&str> {
         self.tasks.get(id)?.note.as_deref()
     }
 
-    /// The topics that a connector has used since they were last reset.
+    /// Returns the topics a connector has used since the last reset.
     pub fn topics(&self, name: &str) -> Vec<String> {
         self.topics.get(name).map(|topics| topics.keys().cloned().collect()).unwrap_or_default()
     }
 
-    /// Whether a connector's target state and everything of it has come to rest at STOPPED. Before the replay nothing runs.
+    /// Returns whether a connector's target is STOPPED and it has fully stopped. Nothing runs
+    /// before the replay.
     pub fn is_stopped(&self, name: &str) -> bool {
         let status = self.status(&StatusKey::Connector(name.to_owned()));
         let at_rest = !self.replayed || status.is_some_and(|status| status.state == State::Stopped);
         at_rest && !self.has_tasks_running(name)
     }
 
-    /// Takes an event in and says what is to be done.
+    /// Handles an event and returns the resulting commands.
     pub fn handle(&mut self, event: Event) -> Vec<Command> {
         let mut out = Vec::new();
         let is_status = matches!(event, Event::Status(_));

@@ -1,4 +1,4 @@
-//! Compares what runs with what should, and commands what brings them together.
+//! Reconciles running connectors and tasks with the desired state.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,12 +10,12 @@ use super::super::status_record::StatusKey;
 use super::{Command, ConnectorRun, Epoch, Machine, Phase, TaskRun, TaskSpec};
 
 impl Machine {
-    /// The connector as it should run on this worker.
+    /// Returns the connector's desired state on this worker.
     fn wanted_connector(&self, name: &str) -> Option<&ConnectorEntry> {
         self.config.get(name).filter(|_| !self.closing && self.ownership.has_connector(name))
     }
 
-    /// The task as it should run on this worker, and whether it is paused.
+    /// Returns the task's desired spec on this worker, and whether it is paused.
     pub(crate) fn wanted_task(&self, id: &TaskId) -> Option<(TaskSpec, bool)> {
         let entry = self.config.get(&id.connector)?;
         if self.closing || entry.target == TargetState::Stopped || !self.ownership.has_task(id) {
@@ -85,7 +85,7 @@ impl Machine {
         }
     }
 
-    /// A connector that is STOPPED has no tasks: they are made anew when it is resumed.
+    /// A STOPPED connector has no tasks. They are regenerated on resume.
     pub(super) fn commit_no_tasks(&mut self, name: &str, epoch: Epoch, out: &mut Vec<Command>) {
         let entry = self.config.get(name);
         let none = entry
@@ -143,7 +143,8 @@ impl Machine {
         out.push(Command::StartTask { id: id.clone(), epoch, spec, paused });
     }
 
-    /// Whether the connector was changed since its tasks were made and is making others: the old ones go on, but do not start.
+    /// Returns whether a changed connector is regenerating its tasks. Old tasks keep running but
+    /// are not started.
     fn makes_tasks_anew(&self, name: &str) -> bool {
         let phase = self.connectors.get(name).map(|run| &run.phase);
         let entry = self.config.get(name);

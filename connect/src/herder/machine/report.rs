@@ -1,7 +1,7 @@
-//! The statuses of connectors and tasks, as the status topic has them.
+//! Reports connector and task statuses to the status topic.
 //!
-//! The worker that runs something writes its status, and writes it again when a former owner's comes after it. The leader
-//! corrects what workers have left behind that are no longer in the group.
+//! A job's owner writes its status, and rewrites it if a previous owner's arrives later. The leader
+//! corrects statuses left by departed workers.
 
 use std::collections::BTreeMap;
 
@@ -10,14 +10,15 @@ use super::super::status_record::{Status, StatusKey, StatusRecord};
 use super::{Command, Machine, Phase};
 use crate::herder::TRYING_AGAIN;
 
-/// The generation of a status that no worker has written: that of something new, which waits to be assigned.
+/// Generation of the placeholder status of a new, unassigned job.
 const NO_GENERATION: i32 = -1;
 
 impl Machine {
-    /// Takes in a status from the topic; `None` is a tombstone.
+    /// Applies a status from the topic. `None` is a tombstone.
     pub(super) fn read_status(&mut self, key: StatusKey, status: Option<Status>) {
         if self.written.contains(&key) {
-            // This worker knows better what it runs. A later generation says that it is about to lose it.
+            // Local state wins, unless a later generation shows that this worker is about to lose
+            // the job.
             let generation = self.ownership.generation();
             let is_overwritten = status.is_none_or(|status| {
                 status.worker_id != self.worker_id && status.generation <= generation
@@ -79,7 +80,7 @@ impl Machine {
         states
     }
 
-    /// What this worker is to write instead of the status of something that it does not run: a state, or a tombstone.
+    /// Returns the state or tombstone that should replace the status of a job not running here.
     fn correction(&self, key: &StatusKey, status: &Status) -> Option<Option<State>> {
         let is_own = status.worker_id == self.worker_id;
         if !self.is_configured(key) {
@@ -92,7 +93,7 @@ impl Machine {
         is_wrong.then_some(Some(State::Unassigned))
     }
 
-    /// Gives a status to what has none yet, without writing it.
+    /// Adds in-memory placeholder statuses for jobs without one.
     fn show_unassigned(&mut self) {
         let connectors = self.config.connectors().keys().cloned().map(StatusKey::Connector);
         let keys = connectors.chain(self.config.tasks().map(StatusKey::Task));
@@ -146,7 +147,7 @@ impl Machine {
             Phase::Starting | Phase::Stopping if self.restarting.contains(key) => State::Restarting,
             Phase::Starting => State::Unassigned,
             Phase::Stopping => return unchanged(),
-            // STOPPED once its last task has stopped, too: then its offsets may be edited.
+            // Report STOPPED only after the last task stops, since that allows offset edits.
             Phase::Stopped if self.has_tasks_running(key.connector()) => return unchanged(),
             Phase::Stopped => State::Stopped,
             Phase::Running if paused => State::Paused,

@@ -1,4 +1,4 @@
-//! Which connectors and tasks this worker is to run.
+//! This worker's assignment.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use super::super::names::{State, TaskId};
 use super::super::status_record::StatusKey;
 use super::{Command, Machine};
 
-/// What the group has assigned to a worker. The default is nothing: the worker is in no generation.
+/// A worker's assignment. The default is empty, with no generation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Share {
     pub generation: i32,
@@ -66,7 +66,7 @@ impl Ownership {
 }
 
 impl Machine {
-    /// The group has changed what this worker is to run. Says what is to be done.
+    /// Applies a new assignment and returns the resulting commands.
     pub fn assign(&mut self, share: Share) -> Vec<Command> {
         self.ownership = Ownership::Share(share);
         let mut out = Vec::new();
@@ -77,7 +77,7 @@ impl Machine {
         out
     }
 
-    /// Whether a connector or task is assigned to this worker.
+    /// Returns whether a connector or task is assigned to this worker.
     pub fn owns(&self, key: &StatusKey) -> bool {
         match key {
             StatusKey::Connector(name) => self.ownership.has_connector(name),
@@ -93,13 +93,13 @@ impl Machine {
         }
     }
 
-    /// Whether everything that is no longer assigned to this worker has stopped, so that others may start it.
+    /// Returns whether all revoked jobs have stopped, so other workers may start them.
     pub fn has_released(&self) -> bool {
         self.connectors.keys().all(|name| self.ownership.has_connector(name))
             && self.tasks.keys().all(|id| self.ownership.has_task(id))
     }
 
-    /// The id of the other worker that has a connector or task, as far as its status says.
+    /// Returns the ID of the other worker that owns a job, according to its status.
     pub fn other_owner(&self, key: &StatusKey) -> Option<&str> {
         let status = self.status(key).filter(|status| status.worker_id != self.worker_id)?;
         let is_assigned = status.state != State::Unassigned;

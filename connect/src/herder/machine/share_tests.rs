@@ -54,7 +54,7 @@ fn a_revoked_task_is_released_once_it_has_stopped() {
 }
 
 #[test]
-fn the_owner_writes_its_status_again_after_a_former_owners() {
+fn owner_overwrites_late_status_of_previous_owner() {
     let (mut machine, _) = running();
     let own = status(task(0), State::Running, "w1", 5);
     for late in [State::Unassigned, State::Running] {
@@ -77,7 +77,7 @@ fn a_late_status_does_not_hide_that_of_another_worker() {
 }
 
 #[test]
-fn the_leader_corrects_what_a_lost_worker_has_left() {
+fn leader_corrects_statuses_of_lost_worker() {
     let mut machine = worker();
     for (number, worker) in [(0, "w2"), (1, "w3"), (2, "w3")] {
         let record = status(task(number), State::Running, worker, 3);
@@ -93,7 +93,7 @@ fn the_leader_corrects_what_a_lost_worker_has_left() {
 }
 
 #[test]
-fn the_owner_writes_its_task_configurations_again_after_a_former_owners() {
+fn owner_overwrites_late_task_configs_of_previous_owner() {
     let mut machine = worker();
     let share = Share { connectors: ["a".to_owned()].into(), ..assigned(5, &[]) };
     let commands = machine.assign(share);

@@ -1,4 +1,4 @@
-//! Tests of the herder's decisions: what is commanded, and what the statuses say.
+//! Tests of the state machine's commands and statuses.
 
 use super::super::config_record::ConfigRecord;
 use super::super::names::{State, TargetState};
@@ -16,8 +16,8 @@ fn target(state: TargetState) -> Event {
     Event::Config(ConfigRecord::TargetState { name: "a".into(), state: Some(state) })
 }
 
-/// A worker whose connectors split their work in one task with the connector's own configuration. It carries every
-/// command out at once, as the executor does in the end.
+/// A fake worker that executes commands immediately. Each connector has one task with the
+/// connector's configuration.
 struct Worker {
     machine: Machine,
     log: Vec<String>,
@@ -38,7 +38,7 @@ impl Worker {
         worker
     }
 
-    /// Handles an event and everything that follows from it; returns what was done.
+    /// Handles an event and its follow-up events. Returns the actions performed.
     fn handle(&mut self, event: Event) -> Vec<String> {
         let mut events = std::collections::VecDeque::from([event]);
         while let Some(event) = events.pop_front() {
@@ -112,7 +112,7 @@ impl Worker {
 }
 
 #[test]
-fn a_new_connector_splits_its_work_and_its_tasks_start() {
+fn new_connector_generates_and_starts_tasks() {
     let mut worker = Worker::new();
     assert_eq!(worker.handle(connector("1")), ["start a", "write 2", "start a-0 1"]);
     assert_eq!(worker.connector_state(), Some(State::Running));
@@ -124,7 +124,7 @@ fn a_new_connector_splits_its_work_and_its_tasks_start() {
 }
 
 #[test]
-fn a_restarted_worker_starts_what_the_topic_says_and_writes_nothing() {
+fn restarted_worker_starts_stored_jobs_without_writing() {
     let mut machine = Machine::new("w:8083");
     let task = ConfigRecord::Task { id: TaskId::new("a", 0), config: config("1") };
     for event in [
@@ -246,7 +246,7 @@ fn a_restart_is_shown_while_it_lasts() {
 }
 
 #[test]
-fn events_of_an_old_epoch_say_nothing() {
+fn ignores_events_of_stale_epoch() {
     let mut worker = Worker::new();
     worker.handle(connector("1"));
     let id = TaskId::new("a", 0);
@@ -258,7 +258,7 @@ fn events_of_an_old_epoch_say_nothing() {
 }
 
 #[test]
-fn half_written_tasks_are_made_anew() {
+fn regenerates_partially_written_task_configs() {
     let mut machine = Machine::new("w:8083");
     machine.handle(connector("1"));
     machine.handle(Event::Config(ConfigRecord::Commit { name: "a".into(), tasks: 2 }));

@@ -1,4 +1,5 @@
-//! The records of an offset topic, in Kafka's format: key `["<connector>",{partition}]`, value `{offset}`, null for none any more.
+//! Kafka's offset record format: key `["<connector>",{partition}]`, value `{offset}` or a
+//! tombstone.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +21,7 @@ pub(super) fn encode(
     )
 }
 
-/// Takes a record in. One that is not in Kafka's format is passed over, and gives false: the offset before it holds.
+/// Applies a record. Returns `false` and keeps the previous offset if it is malformed.
 pub(super) fn apply(offsets: &mut BTreeMap<String, Offsets>, record: &LogRecord) -> bool {
     let Some((connector, partition)) = record.key.as_deref().and_then(parse_key) else {
         tracing::warn!("a record of the offset topic is not in Kafka's format; skipping it");
@@ -31,7 +32,7 @@ pub(super) fn apply(offsets: &mut BTreeMap<String, Offsets>, record: &LogRecord)
         Some(Ok(Json::Object(offset))) => {
             offsets.entry(connector).or_default().insert(name, (partition, offset));
         }
-        // A null inside the value means the same as no value, as in Kafka.
+        // A JSON null is equivalent to a tombstone, as in Kafka.
         None | Some(Ok(Json::Null)) => {
             offsets.entry(connector).or_default().remove(&name);
         }
@@ -71,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_offset_of_a_partition_counts_whatever_the_order_of_its_keys() {
+    fn last_offset_wins_regardless_of_key_order() {
         let mut offsets = BTreeMap::new();
         for (record, is_readable) in [
             (record(r#"["a",{"x":1,"y":2}]"#, Some(r#"{"position":1}"#)), true),

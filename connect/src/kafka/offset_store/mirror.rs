@@ -1,4 +1,4 @@
-//! Copies the offsets of a connector's own topic to the worker's. No commit waits for that, or fails by it.
+//! Mirrors offsets from a per-connector topic to the worker's. This never delays or fails a commit.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,18 +12,18 @@ use super::{OffsetChange, OffsetStore};
 use crate::api::canonical;
 use crate::kafka::StoreError;
 
-/// How long to wait before a copy that has failed is tried again.
+/// Backoff before retrying a failed copy.
 const BACK_OFF: Duration = Duration::from_secs(1);
 
-/// The longest wait for the last copies.
+/// Timeout for flushing pending copies.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The latest offset of each partition that is not copied yet, by the canonical form of the partition.
+/// The latest unmirrored offsets, keyed by canonical partition.
 type Uncopied = Mutex<BTreeMap<String, OffsetChange>>;
 
 #[derive(Debug)]
 pub(super) struct Mirror {
-    /// The worker's.
+    /// The worker's store.
     pub(super) store: OffsetStore,
     uncopied: Arc<Uncopied>,
     /// Sent when `uncopied` has changed.
@@ -64,7 +64,8 @@ async fn copy(
 }
 
 impl OffsetStore {
-    /// Comes before a partition is forgotten in the connector's own topic: an offset that stayed in the fall-back would count again.
+    /// Must precede deletion from the per-connector topic, or the fallback offset would take
+    /// effect.
     pub(crate) async fn forget_in_fallback(
         &self,
         connector: &str,
@@ -76,7 +77,7 @@ impl OffsetStore {
         fallback.store.append(connector, &forgotten).await
     }
 
-    /// Has offsets that are committed in a connector's own topic copied to the worker's.
+    /// Queues committed offsets for mirroring to the worker's topic.
     pub(crate) fn mirror(&self, changes: Vec<OffsetChange>) {
         let Some(fallback) = &self.fallback else { return };
         let set = changes.into_iter().filter(|(_, offset)| offset.is_some());
@@ -84,7 +85,8 @@ impl OffsetStore {
         fallback.changed.send_replace(());
     }
 
-    /// Waits a short time for the copies: they end with the last clone of the store.
+    /// Waits briefly for pending copies, which are cancelled when the last clone of the store is
+    /// dropped.
     pub(crate) async fn flush_mirror(&self) {
         let Some(fallback) = &self.fallback else { return };
         let mut changes = fallback.changed.subscribe();

@@ -3,7 +3,7 @@
 use client::{ApiError, ClientError, ConsumeError, ProduceError};
 use protocol::ErrorCode;
 
-/// Why an internal topic cannot be used.
+/// An error accessing an internal topic.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     #[error("cannot create the topic {topic}: {error}")]
@@ -38,12 +38,13 @@ impl StoreError {
         Self::with_code(ErrorCode::INVALID_PARTITIONS, message)
     }
 
-    /// Kafka's code for a failure, and its cause. Programs match all variants of this enum, so it gets no new ones.
+    /// Wraps a Kafka error code and cause. Callers match this enum exhaustively, so it cannot gain
+    /// variants.
     fn with_code(code: ErrorCode, message: String) -> StoreError {
         Self::Client(ApiError { code, message: Some(message) }.into())
     }
 
-    /// Whether making a topic may go well later, for example when its brokers are there again.
+    /// Returns whether topic creation may succeed later, such as when brokers return.
     pub(crate) fn is_retriable(&self) -> bool {
         match self {
             Self::Create { error, .. } => error.code.is_retriable(),

@@ -1,7 +1,7 @@
-//! A producer that gives up what it has not sent when its worker's lease runs out.
+//! A producer that discards unsent records when the worker's lease expires.
 //!
-//! Any other would send it when the brokers are back, after what the worker's successor has written meanwhile. A request that is
-//! on its way to a broker at that moment may still be written.
+//! A regular producer would send them once the brokers return, after the successor's writes. A
+//! request already in flight may still be written.
 
 use std::sync::Arc;
 
@@ -12,10 +12,10 @@ use tokio_util::sync::CancellationToken;
 
 /// One write's view of the lease that it began under.
 pub(crate) trait Permit: Send + Sync {
-    /// Waits until the lease holds or is revoked, and returns whether it holds.
+    /// Waits until the lease is valid (`true`) or revoked (`false`).
     fn is_granted(&self) -> BoxFuture<'_, bool>;
 
-    /// Waits until the lease does not hold. It may be extended later.
+    /// Waits until the lease is no longer valid. It may be extended later.
     fn run_out(&self) -> BoxFuture<'_, ()>;
 }
 
@@ -25,7 +25,7 @@ pub(crate) struct LeasedProducer {
     client: Client,
     config: ProducerConfig,
     permit: Arc<dyn Fn() -> Arc<dyn Permit> + Send + Sync>,
-    /// The token ends all attempts that use this producer.
+    /// The token cancels all attempts that use this producer.
     current: Arc<Mutex<Option<(Producer, CancellationToken)>>>,
 }
 
@@ -46,15 +46,15 @@ impl LeasedProducer {
         LeasedProducer { client, config, permit, current: Arc::default() }
     }
 
-    /// Records are sent again if the lease is extended after it has run out, so they may be in the topic twice. They are not sent
-    /// again once the caller has stopped waiting.
+    /// Resends records if an expired lease is extended, which may duplicate them. Does not resend
+    /// after the caller is cancelled.
     pub(super) async fn produce(
         &self,
         records: Vec<ProducerRecord>,
     ) -> Result<Vec<RecordMetadata>, ProduceError> {
         let permit = (self.permit)();
         while permit.is_granted().await {
-            // A task of its own: the records stay in the producer when the caller stops waiting.
+            // Spawn a task, since the records stay in the producer if the caller is cancelled.
             let attempt = self.clone().attempt(records.clone(), Arc::clone(&permit));
             if let Some(outcome) = tokio::spawn(attempt).await.map_err(|_| ProduceError::Closed)? {
                 return outcome;
@@ -63,7 +63,8 @@ impl LeasedProducer {
         Err(ProduceError::Closed)
     }
 
-    /// `None` if the lease ran out first. All attempts of the producer then end, so that it sends no old copy of a record.
+    /// Returns `None` if the lease expires first. That cancels all of the producer's attempts, so
+    /// no stale record is sent.
     async fn attempt(
         self,
         records: Vec<ProducerRecord>,
@@ -105,7 +106,7 @@ pub(super) async fn produce(
 mod tests {
     use super::*;
 
-    /// A lease that holds for ever, or never.
+    /// A lease that is always or never valid.
     struct Holds(bool);
 
     impl Permit for Holds {
@@ -119,7 +120,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_attempt_that_sees_the_lease_run_out_ends_the_others() {
+    async fn lease_expiry_in_one_attempt_cancels_the_others() {
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let address = silent.local_addr().unwrap().to_string();
         let client = Client::new(client::ClientConfig::new(&address));

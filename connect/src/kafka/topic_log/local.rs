@@ -1,4 +1,4 @@
-//! A log that one worker has to itself, without a topic.
+//! A worker-local log without a topic.
 
 use std::io;
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use tokio::sync::Mutex;
 
 use super::{LogRecord, Reader, StoreError};
 
-/// Returns when records are safe from a crash. It may block.
+/// Durably persists records. May block.
 pub(crate) type Save = Arc<dyn Fn(&[LogRecord]) -> io::Result<()> + Send + Sync>;
 
 #[derive(Clone)]
@@ -32,7 +32,7 @@ impl LocalLog {
 
     pub(super) async fn write(&self, records: Vec<LogRecord>) -> Result<(), StoreError> {
         let (mut reader, save) = (Arc::clone(&self.reader).lock_owned().await, self.save.clone());
-        // A task of its own: what is saved is also read, even if the caller stops waiting.
+        // Spawn a task, so that saved records are also read if the caller is cancelled.
         let writing = tokio::spawn(async move {
             if let Some(save) = save {
                 let records = records.clone();
@@ -47,7 +47,7 @@ impl LocalLog {
         written.map_err(|error| StoreError::not_saved(&error))
     }
 
-    /// Waits for the writes that have begun.
+    /// Waits for in-progress writes.
     pub(super) async fn read_to_end(&self) {
         drop(self.reader.lock().await);
     }
@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_cannot_be_saved_is_a_storage_error_with_its_cause() {
+    async fn save_failure_is_storage_error_with_cause() {
         let save: Save = Arc::new(|_| Err(io::Error::other("the disk is full")));
         let log = LocalLog::new("log", Box::new(|_| Box::pin(async {})), Some(save));
         let error = log.write(vec![LogRecord { key: None, value: None }]).await.unwrap_err();

@@ -1,7 +1,6 @@
-//! A topic as a log that everybody reads to its end and that anybody may append to (Kafka's `KafkaBasedLog`).
+//! A topic as a shared log that all workers read and append to (Kafka's `KafkaBasedLog`).
 //!
-//! What a worker has written counts only once it has read it back: so every worker sees the same records in the same
-//! order, whoever wrote them.
+//! A write takes effect only when read back, so all workers see the same records in the same order.
 //!
 //! A standalone worker has logs of the same kind without topics.
 
@@ -29,10 +28,10 @@ pub struct LogRecord {
     pub value: Option<Bytes>,
 }
 
-/// Takes the records in, in the order of each partition.
+/// A callback that receives records in partition order.
 pub type Reader = Box<dyn FnMut(LogRecord) -> BoxFuture<'static, ()> + Send>;
 
-/// One log. Clones are the same log.
+/// A cloneable handle to a log.
 #[derive(Clone, Debug)]
 pub struct TopicLog(Backing);
 
@@ -43,10 +42,10 @@ enum Backing {
 }
 
 impl TopicLog {
-    /// Makes the topic if it is not there, reads it to its end, and goes on reading.
+    /// Creates the topic if needed, reads it to the end, and keeps consuming.
     ///
     /// # Errors
-    /// When the topic cannot be made, is not compacted, or cannot be read.
+    /// If the topic cannot be created or read, or is not compacted.
     pub async fn start(
         client: &Client,
         producer: &Producer,
@@ -105,7 +104,7 @@ impl TopicLog {
         }
     }
 
-    /// The offset of the last record that the reader has, or is being given. For a topic with one partition.
+    /// Returns the offset of the last record passed to the reader. For single-partition topics.
     pub(crate) fn last_offset(&self) -> Option<i64> {
         match &self.0 {
             Backing::Topic(topic) => *topic.last_offset.borrow(),
@@ -113,7 +112,7 @@ impl TopicLog {
         }
     }
 
-    /// Checks that all records have one order.
+    /// Checks that records are totally ordered.
     ///
     /// # Errors
     /// When the topic has several partitions.
@@ -127,7 +126,7 @@ impl TopicLog {
     /// Appends records in order and waits until they are acknowledged and read back.
     ///
     /// # Errors
-    /// When one of them could not be written; those before it may be.
+    /// If a write fails. Earlier records may have been written.
     pub async fn write(&self, records: Vec<(String, Option<String>)>) -> Result<(), StoreError> {
         let record = |(key, value): (String, Option<String>)| LogRecord {
             key: Some(key.into()),
@@ -143,7 +142,7 @@ impl TopicLog {
     /// Waits until everything that is in the topic now has been read.
     ///
     /// # Errors
-    /// When the topic's end cannot be had or is not reached.
+    /// If the end offsets cannot be fetched or reached.
     pub async fn read_to_end(&self) -> Result<(), StoreError> {
         match &self.0 {
             Backing::Topic(topic) => topic.read_to_end().await?,

@@ -1,4 +1,4 @@
-//! A log in a topic.
+//! A topic-backed log.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,14 +16,14 @@ use super::leased::{LeasedProducer, produce};
 use super::{LogRecord, Reader, StoreError};
 use crate::kafka::TopicSpec;
 
-/// The next offset to be read of each partition.
+/// The next offset to read in each partition.
 type Positions = BTreeMap<i32, i64>;
 
 #[derive(Clone, Debug)]
 pub(super) struct Topic {
     client: Client,
     producer: Producer,
-    /// Writes instead of `producer`.
+    /// Used instead of `producer` if set.
     pub(super) leased: Option<LeasedProducer>,
     topic: Str,
     positions: watch::Receiver<Positions>,
@@ -31,16 +31,15 @@ pub(super) struct Topic {
     _tail: std::sync::Arc<DropGuard>,
 }
 
-/// How long a read waits for records before it looks again.
+/// Poll timeout.
 const POLL: Duration = Duration::from_secs(1);
 
-/// How long to wait after an error.
 const BACK_OFF: Duration = Duration::from_millis(500);
 
-/// How long to wait before a broker is asked again about a topic that it does not know.
+/// Delay before retrying a metadata request for an unknown topic.
 const UNKNOWN_PAUSE: Duration = Duration::from_millis(50);
 
-/// Longest wait for a topic that was made to be known, or for the end of the log.
+/// Timeout for a new topic to appear, and for reaching the end of the log.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Topic {
@@ -69,7 +68,7 @@ impl Topic {
         let config = ConsumerConfig {
             group_id: None,
             auto_offset_reset: AutoOffsetReset::Earliest,
-            // The end that `read_to_end` asks for lies beyond open transactions, so it waits for them.
+            // `read_to_end` targets an offset beyond open transactions, so it waits for them.
             isolation: client::Isolation::ReadCommitted,
             ..ConsumerConfig::default()
         };
@@ -120,7 +119,7 @@ impl Topic {
         let mut written = Positions::new();
         let mut unknown = false;
         for metadata in produced.map_err(failed)? {
-            // A repeated batch is acknowledged without its offset.
+            // A duplicate batch is acknowledged without its offset.
             unknown |= metadata.offset < 0;
             written.insert(metadata.partition, metadata.offset + 1);
         }
@@ -170,7 +169,7 @@ async fn check_compacted(client: &Client, topic: &str) -> Result<(), StoreError>
     }
 }
 
-/// The topic's partitions. Any broker may be asked, and one that is behind does not know a topic that was made just now.
+/// Returns the topic's partitions. Retries, since a lagging broker may not know a new topic.
 async fn partitions(client: &Client, topic: &str) -> Result<Vec<i32>, StoreError> {
     let deadline = Instant::now() + READ_TIMEOUT;
     loop {
@@ -216,7 +215,7 @@ async fn tail(
             last_offset.send_replace(Some(record.offset));
             reader(LogRecord { key: record.key, value: record.value }).await;
         }
-        // The consumer's, not the records': the log may end behind records that have expired.
+        // Use the consumer's position, since the last records of the log may have expired.
         positions.send_modify(|positions| {
             for (partition, next) in positions {
                 let partition = TopicPartition::new(topic.clone(), *partition);

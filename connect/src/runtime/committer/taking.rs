@@ -1,4 +1,4 @@
-//! Which offsets of a run may be committed.
+//! Determines a run's committable offsets.
 
 use client::ProduceError;
 use tokio_util::sync::CancellationToken;
@@ -9,16 +9,17 @@ use crate::runtime::acknowledgements::offsets_of;
 use crate::runtime::pending_offsets::Pending;
 use crate::runtime::sent_run::SentRun;
 
-/// Why the committer does not take any more records.
+/// The reason the committer stopped.
 pub(super) enum End {
-    /// A record was not written, and errors are not tolerated or it was not the record's fault.
+    /// A write failed, and the error is not tolerated or was not caused by the record.
     Failed(ConnectError),
-    /// The task was closed before a record was acknowledged. The source has it still.
+    /// The task closed before a record was acknowledged. The record remains in the source.
     Abandoned,
 }
 
 impl Committer {
-    /// Waits for the acknowledgements of a run, and takes its offsets up to the first record whose failure is not tolerated.
+    /// Waits for the acknowledgements of a run, and takes its offsets up to the first record whose
+    /// failure is not tolerated.
     pub(super) async fn take(
         &self,
         run: SentRun,
@@ -27,7 +28,7 @@ impl Committer {
     ) -> Result<(), End> {
         let failures = tokio::select! {
             biased;
-            // A run that is wholly acknowledged counts, also when tokio would have this task yield first.
+            // Accept a fully acknowledged run even if tokio's cooperative budget is exhausted.
             failures = tokio::task::unconstrained(run.failures) => failures,
             () = abandoned.cancelled() => vec![(0, ProduceError::Closed)],
         };
@@ -61,7 +62,8 @@ impl Committer {
         result
     }
 
-    /// The offset of a record that was not written may be committed only when the record itself was refused and that is tolerated.
+    /// An unwritten record's offset is committable only if the record itself was rejected and
+    /// errors are tolerated.
     fn tolerate(&self, topic: &str, error: &ProduceError) -> Result<(), End> {
         if matches!(error, ProduceError::Closed) {
             tracing::info!(

@@ -1,4 +1,5 @@
-//! Runs a converter on a part of a record. Retries, fetched schemas and dead letters cost nothing until a converter fails.
+//! Runs a converter on a part of a record. Retries, fetched schemas and dead letters cost nothing
+//! until a converter fails.
 
 use super::Classes;
 use crate::api::{ConnectError, DataError, RawRecord, TopicPartition};
@@ -6,19 +7,19 @@ use crate::runtime::converters::Converters;
 use crate::runtime::fetching;
 use crate::runtime::tolerance::{Concerned, ErrorHandler, Stage};
 
-/// The conversion of one record, with what the error handler has to know of it.
+/// One record's conversion and its error context.
 pub(super) struct Stages<'a> {
     pub(super) converters: &'a Converters,
     pub(super) errors: &'a ErrorHandler,
     pub(super) classes: &'a Classes,
     pub(super) topic: &'a str,
-    /// Its partition, offset and bytes in Kafka; none for a record of a source.
+    /// The Kafka partition, offset and bytes. `None` for source records.
     pub(super) consumed: Option<(&'a TopicPartition, i64, &'a RawRecord)>,
     pub(super) timestamp_ms: Option<i64>,
 }
 
 impl Stages<'_> {
-    /// `None` when the record was given up.
+    /// Returns `None` if the record was skipped.
     pub(super) async fn run<T>(
         &self,
         stage: Stage,

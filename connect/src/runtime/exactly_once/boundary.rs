@@ -1,4 +1,4 @@
-//! When the transactions of a task end: `transaction.boundary`. No I/O, and time is a parameter.
+//! Transaction boundaries (`transaction.boundary`). No I/O, and time is a parameter.
 
 use std::time::Duration;
 
@@ -11,12 +11,12 @@ use crate::config::connector::{TRANSACTION_BOUNDARY, TRANSACTION_INTERVAL_MS, is
 #[derive(Debug)]
 pub(in crate::runtime) enum Boundary {
     Poll,
-    /// `began` is when the first poll with records of the open transaction ended.
+    /// `began` is the end of the open transaction's first non-empty poll.
     Interval {
         interval: Duration,
         began: Option<Instant>,
     },
-    /// `requests` are those about the last poll.
+    /// `requests` refers to the last poll.
     Connector {
         context: TransactionContext,
         requests: TransactionRequests,
@@ -41,7 +41,7 @@ impl Boundary {
         }
     }
 
-    /// How long the worker itself keeps a transaction open.
+    /// Returns how long the worker keeps a transaction open.
     pub(in crate::runtime) fn interval(&self) -> Duration {
         match self {
             Boundary::Interval { interval, .. } => *interval,
@@ -49,7 +49,7 @@ impl Boundary {
         }
     }
 
-    /// How long a record may wait for its commit when all is well.
+    /// Returns the maximum commit delay in normal operation.
     pub(super) fn longest_wait(&self, transaction_timeout: Duration) -> Duration {
         self.context().map_or(self.interval(), |_| transaction_timeout)
     }
@@ -85,7 +85,8 @@ impl Boundary {
         }
     }
 
-    /// Whether a task that pauses or stops between two polls commits. A connector's own transaction is never cut short.
+    /// Returns whether pausing or stopping between polls commits. Connector-defined transactions
+    /// never commit early.
     pub(super) fn commits_early(&self) -> bool {
         !matches!(self, Boundary::Connector { .. })
     }

@@ -1,4 +1,4 @@
-//! Checks what a source's configuration asks of the worker and of the connector.
+//! Checks that the worker and connector support a source's exactly-once settings.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::config::{Config, ConfigProblem, Parsed, WorkerSettings};
 use crate::runtime::overrides;
 use crate::runtime::settings::EXACTLY_ONCE;
 
-/// `parsed` is what `config` says by the keys of sources.
+/// `parsed` is `config` parsed with the source definition.
 pub(crate) fn problems(
     worker: &WorkerSettings,
     source: &dyn SourceConnector,

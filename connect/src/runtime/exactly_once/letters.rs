@@ -5,7 +5,7 @@ use client::ProducerRecord;
 use crate::runtime::letter::Letter;
 use crate::runtime::source_task::pipeline::check_size;
 
-/// A record that is refused fails its transaction, so a letter that is too large is not even tried.
+/// Replaces an oversized dead letter up front, since a rejected record fails the transaction.
 pub(super) fn fit(Letter { whole, summary }: Letter, max_record_bytes: usize) -> ProducerRecord {
     match check_size(&whole, max_record_bytes) {
         Ok(()) => whole,

@@ -7,7 +7,8 @@ use client::Deliveries;
 use crate::runtime::acknowledgements::{Acknowledgements, offsets_of};
 use crate::runtime::source_task::pipeline::Output;
 
-/// A transaction with so many records ends before its interval does: the worker and the task keep something of each until the commit.
+/// Commits early at this many records, since the worker and task hold per-record state until the
+/// commit.
 const MAX_RECORDS: usize = 100_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,9 +21,9 @@ enum Sent {
 #[derive(Debug)]
 pub(super) struct Uncommitted {
     acknowledgements: Acknowledgements,
-    /// For each of the task's records.
+    /// One entry per record.
     sent: Vec<Sent>,
-    /// Of the records and letters, and then of the source offsets.
+    /// Deliveries of records and dead letters, followed by source offsets.
     runs: Vec<Arc<Deliveries>>,
 }
 
@@ -47,13 +48,14 @@ impl Uncommitted {
         self.runs.push(run);
     }
 
-    /// The task itself has aborted the transaction. Its records count as dropped, once their source offsets are committed.
+    /// Handles a task-requested abort. The records count as dropped once their source offsets are
+    /// committed.
     pub(super) fn discard(&mut self) {
         self.sent.fill(Sent::Nothing);
         self.runs.clear();
     }
 
-    /// After the commit.
+    /// Acknowledges the records after the commit.
     pub(super) async fn acknowledge(&mut self) {
         let mut offsets = Vec::new();
         for run in self.runs.drain(..) {

@@ -26,7 +26,8 @@ pub(super) struct TransactionWriter {
     pending: Pending,
     uncommitted: Option<Uncommitted>,
     is_open: bool,
-    /// Set in the middle of a poll's records, and of a transaction's end: where the loop ends then, nothing is committed.
+    /// Set while writing a poll or ending a transaction. If the loop exits then, nothing is
+    /// committed.
     is_unfinished: bool,
     has_committed: bool,
 }
@@ -54,7 +55,8 @@ impl TransactionWriter {
         }
     }
 
-    /// After the loop, which has ended with `result`. What is not committed is aborted, and read again by the next task.
+    /// Finishes after the loop exits with `result`. Uncommitted records are aborted and reread by
+    /// the next task.
     pub(super) async fn close(
         mut self,
         mut result: Result<(), ConnectError>,
@@ -95,7 +97,7 @@ impl TransactionWriter {
                 uncommitted.discard();
             }
         }
-        // The offsets come last: until the commit, their readers have to wait.
+        // Write offsets last, since they block readers until the commit.
         let changes = self.pending.changes();
         for record in self.offsets.records(&self.id.connector, &changes) {
             self.send(record).await?;

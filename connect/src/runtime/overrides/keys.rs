@@ -1,10 +1,10 @@
-//! Kafka's keys of producers and consumers that the client has.
+//! Supported producer and consumer keys.
 
 use client::{AutoOffsetReset, Compression, ConsumerConfig, Isolation, ProducerConfig};
 
 pub(super) const TRANSACTION_TIMEOUT_MS: &str = "transaction.timeout.ms";
 
-/// Why a client does not take a setting.
+/// An error applying a client setting.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SettingError {
     #[error("this worker's {client} has no configuration {key}")]

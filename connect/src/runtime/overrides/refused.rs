@@ -8,7 +8,7 @@ pub(super) const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
 const JAAS: &str = "sasl.jaas.config";
 const PROTOCOL: &str = "security.protocol";
 
-/// The first override that would use the worker's files or have no effect, and why it is refused.
+/// Returns the first override that would use the worker's files or have no effect, with the reason.
 pub(super) fn refused<'a>(
     inherited: &Config,
     overrides: &'a Config,
@@ -35,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_login_names_no_file_and_is_not_ignored_beside_a_certificate() {
+    fn rejects_login_with_file_or_shadowed_by_certificate() {
         let one = |key: &str, value: &str| Config::from([(key.to_owned(), value.to_owned())]);
         for (protocol, entry, is_refused) in [
             ("SASL_SSL", r#"M required username=c password="a.location";"#, false),

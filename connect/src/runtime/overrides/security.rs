@@ -1,4 +1,4 @@
-//! Who a task is to the brokers: the worker's security keys, those with the prefix of its client, and the connector's overrides.
+//! Task client security, merged from worker keys, client-prefixed keys and connector overrides.
 
 use client::secret::is_secret_key;
 use client::{Client, ClientSecurity};
@@ -7,7 +7,7 @@ use transport::laid_over;
 use super::refused::{TOKEN_URL, refused};
 use crate::config::{Config, ConfigProblem, with_prefix};
 
-/// The beginnings of the `ssl.*` keys that say which servers are believed to be brokers.
+/// Prefixes of the `ssl.*` keys that control server verification.
 const TRUST: [&str; 3] = ["ssl.truststore.", "ssl.ca.", "ssl.endpoint."];
 
 /// One of the clients of a task.
@@ -36,7 +36,7 @@ impl Role {
         format!("{}override.", self.prefix())
     }
 
-    /// The worker's own client, unless keys say that this one is another.
+    /// Returns the worker's client, or a separate one if the security settings differ.
     pub(crate) fn client(
         self,
         own: &Client,
@@ -48,7 +48,7 @@ impl Role {
             .map_or_else(|| own.clone(), |it| Client::with_security(own.config().clone(), it)))
     }
 
-    /// `None` when it is the worker's.
+    /// Returns `None` if the settings match the worker's.
     pub(crate) fn security(
         self,
         worker: &Config,
@@ -69,7 +69,7 @@ impl Role {
         if let Some((key, why)) = refused(&inherited, &overrides) {
             return Err(ConfigProblem::invalid(&(self.override_prefix() + key), why));
         }
-        // Else a connector could have the worker's password sent in plain text, or to a server of its choice.
+        // Otherwise a connector could send the worker's password in plaintext or to any server.
         let exposes =
             |key: &str| !key.starts_with("ssl.") || TRUST.iter().any(|of| key.starts_with(of));
         let changes = |(key, value): (&String, &String)| inherited.get(key) != Some(value);
@@ -83,7 +83,7 @@ impl Role {
     }
 }
 
-/// The security of the worker's own client, once the keys of its tasks' clients are checked too.
+/// Returns the worker's client security, after also validating its task clients' keys.
 pub(crate) fn of_worker(worker: &Config) -> Result<ClientSecurity, ConfigProblem> {
     let own = read(worker, "")?;
     for role in Role::ALL {
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connector_that_changes_the_login_brings_its_own_secret() {
+    fn login_override_must_supply_its_secret() {
         let problem = |line: &str| {
             let connector = config(&format!("producer.override.{line}"));
             Role::Producer.security(&config(WORKER), &connector).err().map(|problem| problem.key)

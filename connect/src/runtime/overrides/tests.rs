@@ -23,7 +23,7 @@ fn the_connector_overrides_the_worker() {
 }
 
 #[test]
-fn what_does_not_work_is_told_of_a_connector_and_passed_over_of_a_worker() {
+fn invalid_keys_are_reported_for_connector_and_ignored_for_worker() {
     let wrong = config(&[
         ("consumer.override.session.timeout.ms", "soon"),
         ("consumer.override.auto.offset.reset", "middle"),

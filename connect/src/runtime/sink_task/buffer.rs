@@ -1,10 +1,10 @@
-//! Keeps what a sink's consumer fetches ahead within the task's share of the worker's budget.
+//! Limits a sink consumer's prefetch to the task's share of the budget.
 
 use client::Consumer;
 
 use crate::runtime::budget::Share;
 
-/// What the budget has set aside for one consumer.
+/// One consumer's budget reservation.
 #[derive(Debug)]
 pub(super) struct ConsumerBuffer {
     share: Share,
@@ -17,14 +17,15 @@ impl ConsumerBuffer {
         ConsumerBuffer { share, consumer: consumer.clone() }
     }
 
-    /// Records have come. The consumer fetches on while the task handles them, so its whole limit counts as held.
+    /// Reserves the full limit when records arrive, since the consumer keeps fetching during
+    /// processing.
     pub(super) fn reserve(&mut self) {
         let limit = self.share.for_consumer();
         self.consumer.limit_buffer(limit);
         self.share.hold(limit);
     }
 
-    /// The consumer has nothing.
+    /// Releases the reservation when the consumer is empty.
     pub(super) fn release(&mut self) {
         self.share.hold(0);
     }

@@ -16,12 +16,12 @@ use crate::providers::Hidden;
 use crate::runtime::failure::{BACK_OFF, wait};
 use crate::runtime::stall::Step;
 
-/// Longest wait for records before the task looks whether a commit or a new subscription is due.
+/// Poll timeout, after which the task checks for a due commit or subscription change.
 const POLL: Duration = Duration::from_secs(1);
 /// A partition without a leader must not hold up the commit of the others.
 const END_OFFSETS_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Whether an error of the consumer stays however often it is tried again.
+/// Returns whether a consumer error is non-retriable.
 fn is_final(error: &ConsumeError) -> bool {
     match error {
         ConsumeError::Corrupt { .. }
@@ -38,7 +38,7 @@ fn is_final(error: &ConsumeError) -> bool {
 }
 
 impl SinkLoop {
-    /// Subscribes anew when other topics match the pattern.
+    /// Resubscribes when the set of matching topics changes.
     async fn follow_pattern(&mut self, at: &mut SinkState) -> Result<(), ConnectError> {
         let Some(pattern) = &mut at.pattern else { return Ok(()) };
         let topics = self.stop.run_until_cancelled(pattern.topics_when_due(&self.client)).await;
@@ -56,7 +56,7 @@ impl SinkLoop {
         loop {
             self.follow_pattern(at).await?;
             self.hold(at);
-            // Records that the task could not take are put again after a wait of their own.
+            // Records that the task could not accept are retried after a separate backoff.
             let due = self.wakes_at().map_or(at.due, |wake| wake.min(at.due));
             let due = due.saturating_duration_since(Instant::now());
             let longest = if at.again.is_some() { Duration::ZERO } else { due.min(POLL) };
@@ -85,7 +85,7 @@ impl SinkLoop {
         }
     }
 
-    /// Does what follows from a poll, which may have brought no records.
+    /// Handles a poll result, which may be empty.
     async fn handle(
         &mut self,
         at: &mut SinkState,
@@ -98,7 +98,8 @@ impl SinkLoop {
         }
         for event in at.consumer.take_rebalance_events() {
             let moved = self.rebalance(at, event).await?;
-            // What was read of these before the task said where to begin comes again from there.
+            // Drop records fetched before the task chose its start offsets. They are refetched from
+            // there.
             records.retain(|record| !moved.contains(&record.topic_partition()));
         }
         match at.again.take() {
@@ -126,7 +127,7 @@ impl SinkLoop {
         Ok(())
     }
 
-    /// Keeps the consumer from giving out records while the task is paused or cannot take any; it stays in its group.
+    /// Pauses the consumer while the task is paused or backed up. It stays in its group.
     fn hold(&mut self, at: &mut SinkState) {
         let hold = *self.paused.borrow_and_update() || at.again.is_some();
         if hold != at.held {
@@ -168,7 +169,7 @@ impl SinkLoop {
                 last_topic = Some(record.topic.clone());
             }
             match self.conversion.convert(partition, record).await? {
-                // A record is large, and each future moves it.
+                // Avoid moving the large record through another future.
                 Some(record) if at.chain.is_empty() => converted.push(record),
                 Some(record) => {
                     converted.extend(at.chain.apply_to_sink(&self.errors, record).await?);
@@ -179,12 +180,12 @@ impl SinkLoop {
         self.put(at, converted, next).await
     }
 
-    /// When the task wants a `put` without records.
+    /// Returns when the task wants an empty `put`.
     pub(super) fn wakes_at(&self) -> Option<Instant> {
         self.task.wakes_at().map(Instant::from_std)
     }
 
-    /// What the status says of a task that runs and writes nothing.
+    /// Returns the status message of a running task that is not writing.
     pub(super) fn note(&self, at: &SinkState) -> Option<String> {
         if at.again.is_some() {
             return Some(format!("{}; trying again", at.refusal));
@@ -223,19 +224,19 @@ impl SinkLoop {
         }
     }
 
-    /// Lets the task flush. Returns the offsets that may be committed.
+    /// Flushes the task and returns the committable offsets.
     pub(super) async fn flush(&mut self, at: &mut SinkState) -> Result<SinkOffsets, ConnectError> {
         at.supervision.progress.begin(Step::Flush);
         self.write_dead_letters().await?;
         self.give_end_offsets().await;
         at.supervision.check_ownership().await;
         let ready = self.task.pre_commit(&at.put).await?;
-        // Of records that the task could not flush.
+        // Flushing may have reported more failed records.
         self.write_dead_letters().await?;
         Ok(ready)
     }
 
-    /// The task asks again for those that it does not get.
+    /// The task requests missing end offsets again.
     async fn give_end_offsets(&mut self) {
         let wanted = self.task.wants_end_offsets().into_iter();
         let wanted: Vec<_> = wanted.map(|partition| (partition, OffsetSpec::Latest)).collect();
@@ -249,8 +250,8 @@ impl SinkLoop {
         self.task.end_offsets(&ends.filter(|(_, end)| *end >= 0).collect());
     }
 
-    /// Waits until all dead letters are written. A task may itself remember the offsets that it is given, and begin behind them
-    /// when it starts again: so this comes before it flushes and before it gives up partitions.
+    /// Waits for all dead letters. Must precede flushing and closing partitions, since a task may
+    /// store offsets itself and resume after them.
     pub(super) async fn write_dead_letters(&mut self) -> Result<(), ConnectError> {
         match &self.errors.dead_letters {
             Some(letters) => letters.flush().await,
@@ -267,14 +268,15 @@ impl SinkLoop {
         let offsets = at.uncommitted(&ready);
         at.supervision.check_ownership().await;
         at.supervision.progress.begin(Step::Commit);
-        // A task that lets only closed files be committed often has nothing new.
+        // Tasks that commit only closed files often have no new offsets.
         let result = if offsets.is_empty() { Ok(()) } else { at.consumer.commit(&offsets).await };
         match result {
             Ok(()) => {
                 self.task.committed(&ready);
                 at.committed.extend(ready);
             }
-            // The next commit makes up for it; after a rebalance the new owner begins at the last one.
+            // The next commit covers these offsets. After a rebalance, the new owner resumes from
+            // the last commit.
             Err(error) => {
                 tracing::warn!(task = %self.errors.id, %error, "the offsets were not committed");
             }

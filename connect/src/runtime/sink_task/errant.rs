@@ -1,4 +1,4 @@
-//! Takes the records that a sink task itself cannot write.
+//! Receives records that a sink task cannot write.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use crate::runtime::tolerance::{Concerned, ErrorHandler, Stage};
 pub(super) struct Errant {
     pub(super) errors: Arc<ErrorHandler>,
     pub(super) class: String,
-    /// A task may report from a thread of its own.
+    /// Stored here because a task may report from another thread.
     pub(super) hidden: Hidden,
 }
 

@@ -1,9 +1,10 @@
-//! Which partitions a sink task has.
+//! Partition assignment of a sink task.
 //!
-//! They change only inside [`SinkLoop::rebalance`] and [`SinkLoop::follow_topics`]: what was put is flushed before partitions
-//! are given up, and nothing of a new partition is put before the task has said where to begin.
+//! The assignment changes only in [`SinkLoop::rebalance`] and [`SinkLoop::follow_topics`]. Records
+//! are flushed before revocation, and a new partition delivers nothing until the task has chosen
+//! its start offset.
 //!
-//! Which topic of its name a sink task reads.
+//! Tracks topic IDs to detect recreated topics.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +17,7 @@ use crate::runtime::failure::{BACK_OFF, wait};
 use crate::runtime::stall::Step;
 
 impl SinkLoop {
-    /// Follows a rebalance. Returns the partitions that begin elsewhere than at the committed offset.
+    /// Handles a rebalance. Returns the partitions that do not start at the committed offset.
     pub(super) async fn rebalance(
         &mut self,
         at: &mut SinkState,
@@ -61,13 +62,14 @@ impl SinkLoop {
                 at.consumer.pause(&partitions);
             }
             let moved = self.begin(at, partitions.clone()).await?;
-            // A task may compare the offsets with what its system has. If this process stood still between the two, another task has
-            // gone on, and the old offsets would look like ones that were reset.
+            // A task may compare offsets with its external system. If this process paused in
+            // between, another task may have advanced, and the stale offsets would look like a
+            // reset.
             let now = self.read_committed(at, &partitions).await?;
             if now.as_ref() == Some(&at.committed) {
                 return Ok(moved);
             }
-            // Also when the task is stopped: else the consumer's position, behind records that were never put, would be committed.
+            // Do this even when stopping, or the commit would include records that were never put.
             self.give_up_partitions(at, false).await?;
             let Some(now) = now else { return Ok(partitions) };
             committed = now;
@@ -97,8 +99,7 @@ impl SinkLoop {
         }
     }
 
-    /// Gives the task partitions, which begin at their committed offsets unless it wants something else. Returns those
-    /// that begin elsewhere.
+    /// Opens partitions in the task. Returns those for which it overrides the committed offset.
     pub(super) async fn begin(
         &mut self,
         at: &mut SinkState,
@@ -126,7 +127,7 @@ impl SinkLoop {
                 .map_err(|e| ConnectError::fatal(format!("cannot seek to the offset: {e}")))?;
         }
         let moved = starts.keys().cloned().collect();
-        // A start ahead of the committed offset is flushed already, and is to be committed.
+        // A start ahead of the committed offset is already flushed and must be committed.
         at.put.extend(starts);
         Ok(moved)
     }
@@ -152,10 +153,11 @@ impl SinkLoop {
         self.task.close(&open).await
     }
 
-    /// Asks the brokers for the ids. Returns false if the task is stopped meanwhile.
+    /// Fetches topic IDs from the brokers. Returns `false` if the task is stopped first.
     ///
-    /// The client may remember a topic that was deleted while other tasks had its partitions. With that id the task would read the new topic
-    /// from its beginning, or not find what others have written of it. So it starts again.
+    /// The client may have cached the ID of a topic that was deleted while other tasks owned its
+    /// partitions. With a stale ID, the task would reread the new topic or miss other tasks'
+    /// output, so it restarts.
     pub(super) async fn find_topic_ids(
         &mut self,
         at: &mut SinkState,
@@ -172,7 +174,7 @@ impl SinkLoop {
                     tracing::warn!(task = %self.errors.id, %error, "no ids of the topics; trying again");
                     wait(&self.stop, BACK_OFF).await;
                 }
-                // What else fails here fails for the consumer too.
+                // The consumer surfaces any other error.
                 Some(topics) => break topics.unwrap_or_default(),
             }
         };
@@ -189,9 +191,9 @@ impl SinkLoop {
         }
     }
 
-    /// Before the first records of a topic that was deleted and created again under the same name: the task gives up the
-    /// old topic's partitions, and opens those of the new one, where none of the old offsets count. Returns the partitions
-    /// that the task wants to read from elsewhere.
+    /// Closes the old partitions of a recreated topic and opens the new ones, discarding old
+    /// offsets. Runs before the first new records. Returns the partitions whose start offset the
+    /// task overrides.
     pub(super) async fn follow_topics(
         &mut self,
         at: &mut SinkState,
@@ -213,7 +215,7 @@ impl SinkLoop {
                     "records of the deleted topic are lost: the task had not written them yet");
             }
         }
-        // There is nowhere to commit them any more. The task must not take them for a start that Kafka does not know yet.
+        // These offsets can no longer be committed, and the task must not treat them as pending.
         self.task.committed(&ended);
         at.put.retain(|partition, _| !replaced.contains(partition));
         at.committed.retain(|partition, _| !replaced.contains(partition));

@@ -1,4 +1,4 @@
-//! Which partitions a running sink task has, and how far it has come in each.
+//! Partitions and offsets of a running sink task.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -15,20 +15,20 @@ use crate::transforms::Chain;
 pub(super) struct SinkState {
     pub(super) consumer: Consumer,
     pub(super) open: Vec<TopicPartition>,
-    /// The topics that `put` and `committed` are about.
+    /// IDs of the topics that `put` and `committed` refer to.
     pub(super) topic_ids: BTreeMap<TopicPartition, Uuid>,
-    /// The next offset of each partition after what was put.
+    /// Each partition's offset after the last record put.
     pub(super) put: SinkOffsets,
     pub(super) committed: SinkOffsets,
-    /// Records that the task could not take yet, with the offsets after them; nothing else is consumed until it has.
+    /// Records to retry and their next offsets. Consumption pauses until the task accepts them.
     pub(super) again: Option<(Vec<SinkRecord>, SinkOffsets)>,
-    /// Whether the consumer is held back, by a pause or by `again`.
+    /// Whether the consumer is paused, by request or because of `again`.
     pub(super) held: bool,
-    /// Why the task did not take the records of `again`.
+    /// The error that the task returned for `again`.
     pub(super) refusal: String,
-    /// When the next commit is.
+    /// Time of the next commit.
     pub(super) due: Instant,
-    /// Whether the task has asked for a commit before that.
+    /// Whether the task requested an early commit.
     pub(super) is_commit_wanted: bool,
     pub(super) topics: HashSet<Str>,
     pub(super) chain: Chain,
@@ -38,8 +38,8 @@ pub(super) struct SinkState {
 }
 
 impl SinkState {
-    /// Nothing more has come. Behind the last record there may be what no reader is shown: the marker of a transaction, or records of one
-    /// that was aborted. It is committed too, as others judge by that whether the connector has written everything.
+    /// Advances past trailing transaction markers and aborted records after an empty poll, so that
+    /// the committed offset shows the connector as caught up.
     pub(super) fn pass_hidden(&mut self) {
         for partition in &self.open {
             let known = self.put.get(partition).or_else(|| self.committed.get(partition));
@@ -59,13 +59,13 @@ impl SinkState {
         new.map(|(partition, offset)| (partition.clone(), *offset)).collect()
     }
 
-    /// Whether the consumer reads another topic of the same name than that of `topic_ids`.
+    /// Returns whether the topic was recreated with an ID other than that in `topic_ids`.
     pub(super) fn is_replaced(&self, partition: &TopicPartition) -> bool {
         let ids = self.topic_ids.get(partition).zip(self.consumer.topic_id(partition));
         ids.is_some_and(|(opened, read)| *opened != read)
     }
 
-    /// Partitions whose records are of another topic than those before, though its name is the same.
+    /// Returns the partitions whose records come from a recreated topic.
     pub(super) fn take_replaced(&mut self, records: &[ConsumerRecord]) -> Vec<TopicPartition> {
         let mut replaced = Vec::new();
         for record in records.chunk_by(same_partition).filter_map(<[_]>::first) {

@@ -1,4 +1,4 @@
-//! Runs a source task beside its committer.
+//! Runs a source task concurrently with its committer.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use crate::runtime::failure::overdue;
 use crate::runtime::sent_run::SentRun;
 
 impl Polling {
-    /// Runs until it is stopped or fails; then commits what is acknowledged within `patience`.
+    /// Runs until stopped or failed, then commits the records acknowledged within the timeout.
     pub(in crate::runtime) async fn run_at_least_once(
         mut self,
         producer: Producer,
@@ -49,7 +49,7 @@ impl Polling {
             progress: Arc::clone(&self.supervision.progress),
             flush_interval,
         };
-        // Also when this future is dropped: what it had not acknowledged must not count then.
+        // Abandon unacknowledged records even if this future is dropped.
         let abandon = abandoned.clone().drop_guard();
         let (supervision, ends_loop) = (self.supervision.clone(), end.clone().drop_guard());
         let mut committing = tokio::spawn(Hidden::of_task().around(async move {
@@ -64,7 +64,7 @@ impl Polling {
             let polled = self.run(&mut writer, &end).await;
             writer.give_up_unsent().await;
             polled?;
-            // A stop in the middle of a poll leaves the records behind a dead letter with the writer.
+            // After a mid-poll stop, the writer still holds the records that follow a dead letter.
             if stop.is_cancelled() { writer.end_batch().await } else { Ok(()) }
         };
         let polled = tokio::select! {
@@ -72,7 +72,7 @@ impl Polling {
             polled = writing => polled,
             () = overdue.clone() => Ok(()),
         };
-        // The committer ends when it has taken everything, and the producer has to write that first.
+        // Keep the producer alive until the committer has drained.
         let _sending = writer.close();
         let ended = tokio::select! {
             ended = &mut committing => ended,
@@ -81,7 +81,7 @@ impl Polling {
                 committing.await
             }
         };
-        // What the committer met is the cause, when the loop only ended because of it.
+        // Report the committer's error if that is what ended the loop.
         polled.and(
             ended
                 .unwrap_or_else(|e| Err(ConnectError::fatal(format!("the committer failed: {e}")))),

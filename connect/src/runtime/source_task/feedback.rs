@@ -1,4 +1,4 @@
-//! What the worker and a source task exchange between polls: acknowledgements and gauges.
+//! Exchanges acknowledgements and gauges with a source task between polls.
 
 use std::time::Duration;
 
@@ -8,12 +8,12 @@ use crate::api::SourceTask;
 use crate::runtime::acknowledgements::Acknowledgements;
 use crate::runtime::progress::Progress;
 
-/// How often a task is asked for its gauges, and a paused one gets its acknowledgements.
+/// Interval for reading gauges and delivering acknowledgements to paused tasks.
 const INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
 pub(in crate::runtime) struct Feedback {
-    /// None for a task that does not ask for them.
+    /// `None` unless the task requests acknowledgements.
     pub(in crate::runtime) acknowledgements: Option<Acknowledgements>,
     gauges_read: Option<Instant>,
     has_gauges: bool,
@@ -36,7 +36,7 @@ impl Feedback {
         }
     }
 
-    /// Waits until a paused task has its next exchange; for ever if there is nothing to exchange.
+    /// Waits for a paused task's next exchange. Never completes if there is nothing to exchange.
     pub(super) async fn due(&self) {
         if self.acknowledgements.is_none() && !self.has_gauges {
             std::future::pending::<()>().await;

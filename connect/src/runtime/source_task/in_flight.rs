@@ -1,4 +1,5 @@
-//! Gathers a task's records into runs for its producer, and keeps both within the task's share of the worker's budget.
+//! Gathers a task's records into runs for its producer, and keeps both within the task's share of
+//! the worker's budget.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -9,10 +10,10 @@ use protocol::records::BatchBuilder;
 
 use crate::runtime::budget::{MIN_SHARE_BYTES, Share};
 
-/// A run has so many bytes at most, unless it is one record. They return to the budget together.
+/// Maximum size of a multi-record run, which is released to the budget as a unit.
 const MAX_RUN_BYTES: usize = MIN_SHARE_BYTES;
 
-/// About what the worker keeps of a record beside its bytes: its source offset and its delivery.
+/// Approximate per-record overhead for the source offset and delivery.
 const BOOKKEEPING_BYTES: usize = 256;
 
 /// The bytes that a producer counts for a record.
@@ -29,7 +30,7 @@ pub(in crate::runtime) fn cost_of(record: &ProducerRecord) -> usize {
 #[derive(Debug)]
 pub(in crate::runtime) struct InFlight {
     share: Share,
-    /// The records of the open run, and what they cost.
+    /// The records of the open run and their cost.
     gathered: Vec<ProducerRecord>,
     gathered_bytes: usize,
     /// The first records of the open run, which the producer has taken.
@@ -44,7 +45,8 @@ impl InFlight {
         InFlight { share, gathered, gathered_bytes: 0, taken, runs }
     }
 
-    /// Whether a record of this cost fits into the open run and the share. If not, the run is to be sent and closed first.
+    /// Returns whether a record fits the open run and the share. If not, send and close the run
+    /// first.
     pub(in crate::runtime) fn fits(&self, bytes: usize) -> bool {
         self.gathered_bytes + bytes <= MAX_RUN_BYTES && self.has_room(bytes)
     }
@@ -64,13 +66,13 @@ impl InFlight {
         self.share.hold(self.share.held() + bytes);
     }
 
-    /// The arguments of the producer's `send_all`; none when it has taken everything.
+    /// Returns the arguments for `send_all`, or `None` if everything was sent.
     pub(in crate::runtime) fn unsent(&mut self) -> Option<(&[ProducerRecord], &mut Deliveries)> {
         let unsent = self.gathered.get(self.taken.len()..).filter(|unsent| !unsent.is_empty())?;
         Some((unsent, &mut self.taken))
     }
 
-    /// How many records of the open run the producer has taken.
+    /// Returns the number of records in the open run that the producer has accepted.
     pub(super) fn taken(&self) -> usize {
         self.taken.len()
     }
@@ -81,7 +83,8 @@ impl InFlight {
         (first < self.gathered.len()).then(|| self.gathered.remove(first))
     }
 
-    /// Closes the open run, and returns its records. Those that the producer has not taken are never sent.
+    /// Closes the open run, and returns its records. Those that the producer has not taken are
+    /// never sent.
     pub(in crate::runtime) fn close_run(
         &mut self,
     ) -> (Arc<Deliveries>, std::vec::Drain<'_, ProducerRecord>) {
@@ -90,9 +93,9 @@ impl InFlight {
         (taken, self.gathered.drain(..))
     }
 
-    /// Returns the bytes of the runs that have left the producer to the budget.
+    /// Releases the budget held by completed runs.
     pub(in crate::runtime) fn release_finished(&mut self) {
-        // Else tokio would let only a few of them be ready in one turn.
+        // Tokio's cooperative budget would otherwise limit how many complete per poll.
         while tokio::task::unconstrained(self.wait_for_oldest()).now_or_never() == Some(true) {}
     }
 
@@ -103,7 +106,7 @@ impl InFlight {
     /// False when there is no closed run.
     async fn wait_for_oldest(&mut self) -> bool {
         let Some((deliveries, bytes)) = self.runs.front() else { return false };
-        // A failure is met by the committer, or fails the transaction.
+        // Failures are handled by the committer or fail the transaction.
         deliveries.failures().await;
         self.share.hold(self.share.held() - *bytes);
         self.runs.pop_front();

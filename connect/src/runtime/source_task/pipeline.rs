@@ -1,4 +1,4 @@
-//! Makes of a source's record what is written for it.
+//! Transforms and converts source records.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -17,12 +17,12 @@ use crate::runtime::tolerance::Incident;
 use crate::runtime::topic_creation::TopicCreation;
 use crate::transforms::Chain;
 
-/// What is written for a record. Its offset counts in its turn in each case.
+/// The output for a record. Its offset is committed in order in every case.
 #[derive(Debug)]
 pub(in crate::runtime) enum Output {
     Record(ProducerRecord),
     Letter(Box<Letter>),
-    /// The record has only an offset, was filtered out, or was given up without a dead-letter topic.
+    /// The record has only an offset, was filtered out, or was skipped without a dead-letter topic.
     Nothing,
 }
 
@@ -46,7 +46,8 @@ pub(in crate::runtime) struct Pipeline {
     chain: Chain,
     conversion: SourceConversion,
     topic_creation: TopicCreation,
-    /// The producer's limit. It is checked here, where the record can still become a letter, and fails no transaction.
+    /// The producer's size limit, checked here so that a record can be dead-lettered without
+    /// failing a transaction.
     max_record_bytes: usize,
     known_topics: HashSet<Str>,
     /// The known topic of the last record, which most records share.
@@ -70,7 +71,7 @@ impl Pipeline {
         }
     }
 
-    /// It leaves the record's partition and offset as they are.
+    /// Leaves the record's partition and offset unchanged.
     pub(super) async fn prepare(
         &mut self,
         record: &mut SourceRecord,
@@ -81,7 +82,7 @@ impl Pipeline {
         }
         let errors = &self.conversion.errors;
         let letters = errors.dead_letters.as_ref().filter(|_| errors.policy.tolerate);
-        // A transformation uses its record up.
+        // Transformations consume the record.
         let original = letters.map(|letters| (letters, Box::new(record.clone())));
         let Some(record) = self.convert(&mut record.record).await? else {
             let Some((letters, original)) = original else { return Ok(Output::Nothing) };
@@ -103,13 +104,13 @@ impl Pipeline {
         Ok(())
     }
 
-    /// `None` for a record that was filtered out or given up.
+    /// Returns `None` if the record was filtered out or skipped.
     async fn convert(
         &self,
         record: &mut ConnectRecord,
     ) -> Result<Option<ProducerRecord>, ConnectError> {
         let errors = &self.conversion.errors;
-        // A record is large, so it stays in its place unless a transformation needs it.
+        // Avoid moving the large record unless there are transformations.
         if !self.chain.is_empty() {
             let transformed = self.chain.apply(errors, std::mem::take(record), None).await?;
             let Some(transformed) = transformed else { return Ok(None) };
@@ -126,13 +127,14 @@ impl Pipeline {
     }
 }
 
-/// With an empty record, a task stores an offset and writes nothing. No transformation sees it.
+/// An empty record only stores an offset, and bypasses transformations.
 fn has_only_offset(record: &ConnectRecord) -> bool {
     record.topic.is_empty() && *record == ConnectRecord::default()
 }
 
-/// The letter of a record that was given up. While the topic cannot be created, the record is skipped as `errors.tolerance` says:
-/// Kafka ignores these keys of sources, so a connector may have any values for them.
+/// Builds a failed record's dead letter. If the topic cannot be created, the record is skipped
+/// according to `errors.tolerance`, since Kafka ignores these keys for sources and they may hold
+/// any value.
 async fn letter_of(record: &SourceRecord, letters: &DeadLetters, reporter: &Reporter) -> Output {
     let Some(letter) = letters.take_letter(record) else { return Output::Nothing };
     let Err(error) = letters.create_topic().await else { return Output::Letter(Box::new(letter)) };

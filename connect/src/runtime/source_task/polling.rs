@@ -1,4 +1,4 @@
-//! The loop of a source task, whatever its guarantee of delivery.
+//! The source task loop, shared by all delivery guarantees.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -21,26 +21,26 @@ use crate::runtime::tolerance::ErrorHandler;
 
 /// Writes a task's records and commits their offsets.
 pub(in crate::runtime) trait Writer {
-    /// A poll has returned.
+    /// Called when a poll returns.
     fn begin_batch(&mut self) {}
 
-    /// Takes the poll's record with this index. It may be dropped: then the loop ends.
+    /// Writes the poll's record at `index`. May be cancelled when the loop ends.
     async fn write(&mut self, index: usize, record: Prepared) -> Result<(), ConnectError>;
 
-    /// Gives the producer the records that were gathered. It may be dropped: then the loop ends.
+    /// Sends buffered records to the producer. May be cancelled when the loop ends.
     async fn hand_over(&mut self) -> Result<(), ConnectError>;
 
-    /// All records of the poll were taken and handed over.
+    /// Called after all of a poll's records were handed over.
     async fn end_batch(&mut self) -> Result<(), ConnectError>;
 
-    /// No more records come for now. It may be dropped: then the loop ends.
+    /// Called when the task pauses. May be cancelled when the loop ends.
     async fn pause(&mut self) -> Result<(), ConnectError>;
 
     /// Whether offsets were committed since the last call.
     fn take_committed(&mut self) -> bool;
 }
 
-/// A source task with what it runs with.
+/// A source task and its dependencies.
 pub(in crate::runtime) struct Polling {
     pub(in crate::runtime) task: Box<dyn SourceTask>,
     pub(in crate::runtime) config: Arc<Config>,
@@ -56,7 +56,7 @@ pub(in crate::runtime) struct Polling {
 }
 
 impl Polling {
-    /// Reads the offsets and starts the task. False when it is to stop before that.
+    /// Reads the offsets and starts the task. Returns `false` if stopped first.
     pub(in crate::runtime) async fn start(&mut self) -> Result<bool, ConnectError> {
         loop {
             match self.stop.run_until_cancelled(self.offsets.refresh()).await {
@@ -74,7 +74,7 @@ impl Polling {
         Ok(true)
     }
 
-    /// Comes last, also after a failure.
+    /// Stops the task. Always called last, even after a failure.
     pub(in crate::runtime) async fn stop(mut self) {
         self.feedback.acknowledge(&mut *self.task);
         self.task.stop().await;
@@ -134,7 +134,7 @@ impl Polling {
         let (pipeline, reporter) = (&mut self.pipeline, &self.reporter);
         let writing = async {
             for (index, record) in records.iter_mut().enumerate() {
-                // A stop between two records leaves none that is sent and whose offset is not committed.
+                // Stopping between records ensures that every sent record's offset is committed.
                 if end.is_cancelled() {
                     return Ok(false);
                 }
@@ -142,7 +142,8 @@ impl Polling {
                     let mut preparing = pin!(pipeline.prepare(record, reporter));
                     match poll_immediate(&mut preparing).await {
                         Some(Ok(output)) => output,
-                        // The records before this one do not wait for it, and are written also if it fails.
+                        // Earlier records are written without waiting for this one, even if it
+                        // fails.
                         Some(Err(error)) => {
                             return Box::pin(writer.hand_over()).await.and(Err(error));
                         }
@@ -154,7 +155,7 @@ impl Polling {
                 };
                 writer.write(index, Prepared::new(output, record)).await?;
                 progress.advance();
-                // A large poll must not keep the thread from other tasks.
+                // Yield, so that a large poll does not starve other tasks.
                 tokio::task::coop::consume_budget().await;
             }
             writer.hand_over().await?;

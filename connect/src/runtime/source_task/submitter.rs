@@ -15,10 +15,10 @@ use crate::runtime::sent_run::{Origin, SentRun};
 use crate::runtime::supervision::Supervision;
 use crate::runtime::tolerance::ErrorHandler;
 
-/// Records that wait for the committer, at most.
+/// Maximum number of records awaiting the committer.
 pub(super) const MAX_UNACKNOWLEDGED: usize = 20_000;
 
-/// Records of a run at most, with those that are not sent.
+/// Maximum records per run, including skipped ones.
 const MAX_RUN_RECORDS: usize = 256;
 
 pub(super) struct Submitter {
@@ -26,11 +26,12 @@ pub(super) struct Submitter {
     errors: Arc<ErrorHandler>,
     supervision: Supervision,
     in_flight: InFlight,
-    /// Of the open run.
+    /// Origins of the open run's records.
     origins: Vec<Origin>,
     /// Closed runs that the committer does not have yet.
     closed: VecDeque<SentRun>,
-    /// From a poll's first dead letter on, the committer gets nothing until the letters are written.
+    /// From a poll's first dead letter on, the committer gets nothing until the letters are
+    /// written.
     has_letters: bool,
     places: Arc<Semaphore>,
     submit: mpsc::Sender<SentRun>,
@@ -60,18 +61,18 @@ impl Submitter {
         }
     }
 
-    /// After the loop. The source still has the records from the first one on that the producer has not taken.
+    /// Drops records from the first unsent one on, after the loop exits. They remain in the source.
     pub(super) async fn give_up_unsent(&mut self) {
         self.close_run();
         self.submit_closed().await;
     }
 
-    /// The committer gets nothing more. What is returned has to live until the committer has ended.
+    /// Closes the committer's input. The returned values must outlive the committer.
     pub(super) fn close(self) -> (Producer, InFlight) {
         (self.producer, self.in_flight)
     }
 
-    /// The index in `origins` of the first record that the producer is to take and has not.
+    /// Returns the index in `origins` of the first record still to be sent.
     fn first_unsent(&self) -> Option<usize> {
         let to_send = self.origins.iter().enumerate().filter(|(_, origin)| origin.is_sent);
         to_send.map(|(index, _)| index).nth(self.in_flight.taken())
@@ -109,7 +110,7 @@ impl Submitter {
         self.closed.push_back(SentRun { origins, topics, failures, places: None, to_acknowledge });
     }
 
-    /// It may be dropped and called again.
+    /// Cancel safe.
     async fn submit_closed(&mut self) {
         while !self.has_letters
             && let Some(records) = self.closed.front().map(|run| run.origins.len())

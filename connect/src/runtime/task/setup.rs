@@ -1,4 +1,4 @@
-//! What source and sink tasks alike are put together from.
+//! Setup shared by source and sink tasks.
 
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ use crate::transforms::Chain;
 pub(super) struct Setup<'a> {
     pub(super) shared: &'a Shared,
     pub(super) start: TaskLaunch,
-    /// What the connector's configuration says.
+    /// The parsed connector configuration.
     pub(super) parsed: Parsed,
     pub(super) reporter: Reporter,
     pub(super) supervision: Supervision,
@@ -53,10 +53,10 @@ impl Setup<'_> {
         Ok((converters, Classes::new(self.connector_config(), worker, task_class)))
     }
 
-    /// A client with the login that the worker and the connector give to this role.
+    /// Returns a client with the credentials configured for `role`.
     pub(super) fn client(&self, role: Role) -> Result<Client, ConnectError> {
         let (worker, connector) = (&self.shared.settings.properties, self.connector_config());
-        // The configuration may have been taken by a worker with another policy.
+        // A worker with a different policy may have accepted the configuration.
         let refused = policy::problems(worker, connector).pop();
         let client =
             refused.map_or_else(|| role.client(&self.shared.client, worker, connector), Err);
@@ -91,7 +91,8 @@ impl Setup<'_> {
             configs: Default::default(),
         };
         let config = self.producer_config()?;
-        // This buffer is outside of the budget, so it is as small as it can be. A source waits for the letters of each poll.
+        // This buffer is outside of the budget, so it is as small as it can be. A source waits for
+        // the letters of each poll.
         let config = ProducerConfig {
             buffer_bytes: overrides::max_record_bytes(&config),
             linger_ms: 0,

@@ -1,4 +1,4 @@
-//! Puts a sink task together.
+//! Sink task setup.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use crate::runtime::sink_task::{SinkLoop, group_id};
 use crate::runtime::subscription;
 use crate::runtime::tolerance::ErrorPolicy;
 
-/// By this key a sink that writes files closes them when no record comes. Else the last records of an input would never be committed.
+/// Makes file sinks close idle files, so that the last records of a finite input are committed.
 const IDLE_ROTATION: &str = "rotate.idle.ms";
 const IDLE_MS: u32 = 2000;
 

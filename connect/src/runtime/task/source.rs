@@ -1,4 +1,4 @@
-//! Puts a source task together.
+//! Source task setup.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ use crate::runtime::{overrides, source_offsets};
 impl Setup<'_> {
     pub(super) async fn run_source(self, source: &dyn SourceConnector) -> Result<(), ConnectError> {
         let (client, settings) = (&self.client(Role::Producer)?, &self.shared.settings);
-        // The configuration may have been taken by a worker with other settings.
+        // A worker with different settings may have accepted the configuration.
         source_offsets::own_topic(settings, self.connector_config())
             .map_err(|problem| ConnectError::Fatal(problem.message))?;
         if let Some(problem) =
@@ -62,7 +62,7 @@ impl Setup<'_> {
         (config, boundary)
     }
 
-    /// `None` when the task is to stop before it is complete.
+    /// Returns `None` if stopped during setup.
     async fn polling(
         self,
         source: &dyn SourceConnector,
@@ -107,7 +107,7 @@ impl Setup<'_> {
         }))
     }
 
-    /// A source starts also if its dead letter topic cannot be created.
+    /// A source starts even if its dead-letter topic cannot be created.
     async fn errors(&self) -> Result<Arc<ErrorHandler>, ConnectError> {
         let policy = ErrorPolicy::new(&self.parsed);
         let letters = if policy.tolerate { self.dead_letters()? } else { None };

@@ -1,5 +1,5 @@
-//! Keys that earlier releases did not read. A connector that was stored then may have any value in them, and has to go on running.
-//! Validation refuses such values in new configurations.
+//! Keys that earlier releases ignored. Connectors stored with invalid values for them must keep
+//! running, although new configurations are rejected.
 
 use connect_group::TaskId;
 
@@ -11,7 +11,7 @@ use crate::config::{Config, WorkerSettings};
 use crate::plugins::PluginKind;
 use crate::runtime::source_offsets;
 
-/// A connector's configuration without those of these keys whose values cannot be used.
+/// Returns the configuration with invalid values of these keys removed.
 pub(super) fn usable_config(
     worker: &WorkerSettings,
     id: &TaskId,

@@ -1,8 +1,8 @@
-//! Where an error occurred, and with which record.
+//! The context of a record error.
 
 use crate::api::{RawRecord, TopicPartition};
 
-/// Where in a task an error occurred.
+/// The processing stage at which an error occurred.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stage {
     KeyConverter,
@@ -13,7 +13,7 @@ pub enum Stage {
 }
 
 impl Stage {
-    /// Kafka's name, which the dead-letter headers carry.
+    /// Returns Kafka's stage name, used in dead-letter headers.
     pub fn name(self) -> &'static str {
         match self {
             Stage::KeyConverter => "KEY_CONVERTER",
@@ -25,19 +25,19 @@ impl Stage {
     }
 }
 
-/// The record that an error concerns, as far as it is known.
+/// The available information about a failed record.
 #[derive(Clone, Copy, Debug)]
 pub struct Concerned<'a> {
     pub stage: Stage,
     /// The class of the converter or task that failed.
     pub class: &'a str,
     pub topic: &'a str,
-    /// Its partition, offset and bytes in Kafka; none for a record of a source.
+    /// The Kafka partition, offset and bytes. `None` for source records.
     pub consumed: Option<(&'a TopicPartition, i64, &'a RawRecord)>,
 }
 
 impl<'a> Concerned<'a> {
-    /// With the time at which the record was written to Kafka, in milliseconds since 1970.
+    /// Adds the record's Kafka timestamp, in epoch milliseconds.
     pub(crate) fn written_at(self, timestamp_ms: Option<i64>) -> Incident<'a> {
         Incident { timestamp_ms, ..self.into() }
     }
@@ -54,7 +54,7 @@ pub struct Incident<'a> {
 }
 
 impl Incident<'_> {
-    /// Of a source's record that cannot be written to `topic`.
+    /// Creates an incident for a source record that cannot be produced to `topic`.
     pub(crate) fn of_producer(topic: &str) -> Incident<'_> {
         let (stage, class) =
             (Stage::KafkaProduce.name(), "org.apache.kafka.connect.runtime.WorkerSourceTask");

@@ -1,4 +1,4 @@
-//! Whether errors are tolerated, and how long they are tried again.
+//! Error tolerance and retry policy.
 
 use std::time::Duration;
 
@@ -11,14 +11,14 @@ use crate::config::connector as keys;
 #[derive(Clone, Debug)]
 pub struct ErrorPolicy {
     pub tolerate: bool,
-    /// How long a retriable error is tried again; none is without end.
+    /// Total retry time for retriable errors. `None` is unlimited.
     pub retry_timeout: Option<Duration>,
     pub retry_delay_max: Duration,
     pub log: bool,
     pub log_details: bool,
 }
 
-/// The first pause before another attempt; each next is twice as long.
+/// Initial backoff, which doubles on each retry.
 const FIRST_RETRY_DELAY: Duration = Duration::from_millis(300);
 
 impl ErrorPolicy {
@@ -35,7 +35,7 @@ impl ErrorPolicy {
         }
     }
 
-    /// The pause after `failed` attempts, of which the first began `elapsed` ago; none when the time is up.
+    /// Returns the backoff after `failed` attempts over `elapsed`, or `None` once timed out.
     pub fn delay(&self, failed: u32, elapsed: Duration) -> Option<Duration> {
         let backoff = Backoff::new(FIRST_RETRY_DELAY, self.retry_delay_max);
         let delay = backoff.delay(failed.saturating_sub(1));

@@ -16,7 +16,7 @@ fn concerned() -> Concerned<'static> {
 }
 
 #[tokio::test]
-async fn tolerance_decides_whether_the_task_goes_on() {
+async fn tolerance_decides_whether_task_continues() {
     let error = || ConnectError::from(DataError::new("no JSON"));
     let strict = handler(&[]).give_up(concerned(), error()).await.unwrap_err();
     assert_eq!(
@@ -28,7 +28,7 @@ async fn tolerance_decides_whether_the_task_goes_on() {
 }
 
 #[tokio::test]
-async fn retriable_errors_are_tried_again_when_there_is_time() {
+async fn retries_retriable_errors_within_timeout() {
     let mut attempts = 0;
     let mut fail_twice = || {
         attempts += 1;
@@ -42,7 +42,7 @@ async fn retriable_errors_are_tried_again_when_there_is_time() {
 }
 
 #[test]
-fn delays_double_up_to_the_limit_and_end_with_the_time() {
+fn backoff_doubles_up_to_limit_until_timeout() {
     let delay = |policy: &ErrorPolicy, failed, elapsed_ms| {
         policy.delay(failed, Duration::from_millis(elapsed_ms)).map(|delay| delay.as_millis())
     };

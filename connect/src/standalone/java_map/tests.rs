@@ -14,12 +14,12 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
-    fn what_is_written_is_read(entries in entries()) {
+    fn round_trips(entries in entries()) {
         prop_assert_eq!(decode(&encode(&entries).unwrap()), Ok(entries));
     }
 
     #[test]
-    fn a_stream_that_is_cut_or_goes_on_is_refused(entries in entries(), at: Index, more: u8) {
+    fn rejects_truncated_stream_and_trailing_bytes(entries in entries(), at: Index, more: u8) {
         let mut stream = encode(&entries).unwrap();
         prop_assert!(decode(&stream[..at.index(stream.len())]).is_err());
         stream.push(more);
@@ -27,7 +27,7 @@ proptest! {
     }
 
     #[test]
-    fn a_damaged_stream_gives_no_more_than_it_holds(entries in entries(), at: Index, byte: u8) {
+    fn corrupt_stream_output_is_bounded_by_input(entries in entries(), at: Index, byte: u8) {
         let mut stream = encode(&entries).unwrap();
         *at.get_mut(&mut stream) = byte;
         match decode(&stream) {
@@ -46,13 +46,13 @@ fn stream(count: i32, rest: &[&[u8]]) -> Vec<u8> {
 }
 
 #[test]
-fn a_null_value_is_no_entry() {
+fn skips_null_values() {
     let removed = stream(1, &[&[ARRAY], ARRAY_CLASS, b"\0\0\0\x01k", &[NULL, END]]);
     assert_eq!(decode(&removed), Ok(Entries::new()));
 }
 
 #[test]
-fn lengths_are_not_believed_and_other_classes_are_refused() {
+fn rejects_invalid_lengths_and_other_classes() {
     for (stream, expected) in [
         (stream(i32::MAX, &[&[END]]), "an array"),
         (stream(-1, &[&[END]]), "a length"),

@@ -1,4 +1,4 @@
-//! Finds, locks and replaces the file of offsets.
+//! Resolves, locks and replaces the offset file.
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind, Write};
@@ -10,10 +10,10 @@ use rustix::io::Errno;
 
 use super::{OffsetFileError, failed};
 
-/// As many as Linux follows.
+/// Linux's symlink limit.
 const MAX_LINKS: usize = 40;
 
-/// The file at the end of all links, which need not exist.
+/// Follows symlinks to the final target, which need not exist.
 pub(super) fn resolve(path: &Path) -> io::Result<PathBuf> {
     let mut path = std::path::absolute(path)?;
     for _ in 0..MAX_LINKS {
@@ -28,10 +28,10 @@ pub(super) fn resolve(path: &Path) -> io::Result<PathBuf> {
 
 pub(super) fn lock(path: &Path) -> Result<File, OffsetFileError> {
     let name = path.with_added_extension("lock");
-    // Kafka's example puts the file in /tmp, where anybody can make a link or a pipe of this name.
+    // Kafka's example uses /tmp, where any user could plant a symlink or pipe.
     let always = OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
     let open = |flags| rustix::fs::open(&name, always | flags, Mode::from_raw_mode(0o666));
-    // NFS locks only what is open for writing. Elsewhere another user's file will do.
+    // NFS locks require write access. Elsewhere, another user's read-only file suffices.
     let opened = open(OFlags::CREATE | OFlags::RDWR)
         .or_else(|error| open(OFlags::RDONLY).map_err(|_| io::Error::from(error)));
     let file = File::from(opened.map_err(failed("open", &name))?);
@@ -44,7 +44,7 @@ pub(super) fn lock(path: &Path) -> Result<File, OffsetFileError> {
 
 pub(super) fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
     let new = path.with_added_extension("new");
-    // What a crash has left is removed and not opened: it could be a link, too.
+    // Remove a leftover file instead of opening it, since it could be a symlink.
     match fs::remove_file(&new) {
         Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
         _ => {}
@@ -52,7 +52,8 @@ pub(super) fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
     let mut file = File::create_new(&new)?;
     if let Ok(old) = fs::metadata(path) {
         file.set_permissions(old.permissions())?;
-        // Only root may give a file away, and only a member may give it to a group. For others the offsets count more.
+        // Best effort: changing the owner requires root, and changing the group requires
+        // membership.
         let _ = fchown(&file, Some(old.uid()), Some(old.gid()))
             .or_else(|_| fchown(&file, None, Some(old.gid())));
     }

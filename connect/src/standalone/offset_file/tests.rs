@@ -11,7 +11,7 @@ fn keys(file: &OffsetFile) -> Vec<Bytes> {
 }
 
 #[test]
-fn offsets_outlive_the_worker_and_what_a_crash_left_beside_them() {
+fn offsets_survive_restart_and_crash_leftovers() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("connect.offsets");
     let mut file = OffsetFile::open(&path).unwrap();
@@ -24,7 +24,7 @@ fn offsets_outlive_the_worker_and_what_a_crash_left_beside_them() {
 }
 
 #[test]
-fn a_link_and_permissions_stay_and_a_second_worker_is_refused_under_any_name() {
+fn preserves_symlink_and_permissions_and_locks_all_paths() {
     let dir = tempfile::tempdir().unwrap();
     let (path, link) = (dir.path().join("offsets"), dir.path().join("link"));
     fs::write(&path, "").unwrap();
@@ -37,7 +37,7 @@ fn a_link_and_permissions_stay_and_a_second_worker_is_refused_under_any_name() {
 }
 
 #[test]
-fn what_is_not_a_file_of_offsets_is_refused_and_left_as_it_is() {
+fn rejects_invalid_file_without_modifying_it() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("notes.txt");
     fs::write(&path, "mine").unwrap();
@@ -58,7 +58,7 @@ fn a_write_that_fails_changes_nothing() {
 }
 
 #[test]
-fn links_lead_to_a_file_that_does_not_exist_yet_and_not_in_a_circle() {
+fn follows_dangling_symlinks_and_rejects_loops() {
     let dir = tempfile::tempdir().unwrap();
     let path = |name| dir.path().join(name);
     for (link, target) in [("first", "second"), ("second", "offsets"), ("circle", "circle")] {
@@ -71,7 +71,7 @@ fn links_lead_to_a_file_that_does_not_exist_yet_and_not_in_a_circle() {
 }
 
 #[test]
-fn the_owner_stays_and_a_lock_that_cannot_be_written_locks() {
+fn preserves_owner_and_locks_read_only_lock_file() {
     let dir = tempfile::tempdir().unwrap();
     let (path, lock) = (dir.path().join("offsets"), dir.path().join("offsets.lock"));
     fs::write(&path, "").unwrap();

@@ -1,11 +1,11 @@
-//! The checks of a sink that is paused, and of one whose system is slow.
+//! Pause and backpressure checks for sinks.
 
 use std::pin::pin;
 
 use super::{BATCH, Running, SinkUnderTest, close, flush, holds, put_up_to, start};
 use crate::{PAUSE, in_time};
 
-/// The system has the records below `committed`, and no others. Returns the offset of which the same holds afterwards.
+/// Expects the system to hold exactly the records below `committed`. Returns the new such offset.
 pub(super) async fn check(test: &dyn SinkUnderTest, committed: i64) -> i64 {
     let mut running = start(test, committed).await;
     goes_on_after_pauses(test, &mut running).await;
@@ -43,7 +43,7 @@ async fn commits_nothing_early(test: &dyn SinkUnderTest, running: &mut Running) 
     has_everything(test, running, "after the system was slow").await;
 }
 
-/// A task holds the worker back by a `put` that waits, or that fails with a retriable error.
+/// A task applies backpressure by blocking in `put` or returning a retriable error.
 async fn holds_the_worker_back(test: &dyn SinkUnderTest, running: &mut Running) {
     let Some(stall) = in_time("stalling the system", test.stall()).await else { return };
     let most = test.max_buffered();
@@ -59,7 +59,8 @@ async fn holds_the_worker_back(test: &dyn SinkUnderTest, running: &mut Running) 
     has_everything(test, running, "after the system was slow").await;
 }
 
-/// Runs a call to its end, and ends the stall after [`PAUSE`]. Returns the call's result if it did not have to wait for that.
+/// Awaits a call, releasing the stall after [`PAUSE`]. Returns the result only if the call finished
+/// first.
 async fn while_stalled<T>(stall: Box<dyn Send>, call: impl Future<Output = T>) -> Option<T> {
     let mut call = pin!(call);
     let early = tokio::time::timeout(PAUSE, &mut call).await.ok();

@@ -1,4 +1,4 @@
-//! A sink that writes a list, with one mistake for each check of pauses and back-pressure.
+//! A list-backed sink with an injectable bug for each pause and backpressure check.
 
 use std::time::Instant;
 
@@ -8,7 +8,7 @@ use connect_api::{ConnectRecord, Connector, RawRecord};
 use super::*;
 use crate::PAUSE;
 
-/// The task writes before it takes more, once it holds so many records.
+/// Number of buffered records that triggers a write.
 const BUFFER: usize = 30;
 
 #[derive(Clone, Copy, PartialEq)]
@@ -26,9 +26,9 @@ struct List {
     mistake: Option<Mistake>,
     /// Writes its buffer when it is woken, and not when it is flushed.
     has_files: bool,
-    /// Takes no writes while it is locked.
+    /// Blocks writes while locked.
     system: Arc<tokio::sync::Mutex<Vec<i64>>>,
-    /// Of a task.
+    /// Per-task buffer.
     buffer: Vec<i64>,
     last_put: Option<Instant>,
 }
@@ -152,37 +152,37 @@ async fn check(mistake: Mistake) {
 }
 
 #[tokio::test]
-async fn a_sink_without_a_mistake_conforms() {
+async fn correct_sink_conforms() {
     check_sink(&mut List::default()).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "29] are committed, and not in the system")]
-async fn a_loss_in_a_pause_is_found() {
+async fn detects_loss_during_pause() {
     check(Mistake::DropsItsBufferWhenIdle).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "after a pause records are in another order")]
-async fn another_order_after_a_pause_is_found() {
+async fn detects_reordering_after_pause() {
     check(Mistake::OvertakesItsBufferWhenIdle).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "may be committed, and the system took nothing")]
-async fn a_commit_ahead_of_a_slow_system_is_found() {
+async fn detects_commit_ahead_of_slow_system() {
     check(Mistake::DoesNotWaitForItsFlush).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "takes more than 100 records while its system takes none")]
-async fn a_buffer_without_a_limit_is_found() {
+async fn detects_unbounded_buffer() {
     check(Mistake::BuffersWithoutLimit).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "after the system was slow records are there twice")]
-async fn keeping_refused_records_is_found() {
+async fn detects_retained_rejected_records() {
     check(Mistake::KeepsWhatItRefuses).await;
 }
 
@@ -193,7 +193,7 @@ async fn a_sink_that_commits_only_closed_files_conforms() {
 
 #[tokio::test]
 #[should_panic(expected = "[0] are committed, and not in the system")]
-async fn a_commit_into_an_open_file_is_found() {
+async fn detects_commit_into_open_file() {
     let mistake = Some(Mistake::CommitsPartOfAnOpenFile);
     check_sink(&mut List { has_files: true, mistake, ..List::default() }).await;
 }

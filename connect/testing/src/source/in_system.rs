@@ -1,4 +1,5 @@
-//! The checks of a source whose system keeps its position. They never go back behind what was acknowledged.
+//! Checks for sources whose external system tracks the position. They never rewind past an
+//! acknowledgement.
 
 #[cfg(test)]
 mod tests;
@@ -15,7 +16,7 @@ struct Run<'a> {
     test: &'a mut dyn SourceUnderTest,
     number_of: fn(&SourceRecord) -> usize,
     offsets: Committed,
-    /// The things that were added, and that Kafka does not have yet.
+    /// Items added but not yet acknowledged.
     open: Range<usize>,
 }
 
@@ -36,7 +37,7 @@ impl Run<'_> {
         self.open.end += count;
     }
 
-    /// Kafka has these records, and their offsets are committed.
+    /// Acknowledges the records and commits their offsets.
     async fn commit(&mut self, task: &mut dyn SourceTask, records: &[SourceRecord]) {
         acknowledge(task, records.len());
         records.iter().for_each(|record| self.offsets.take(record));
@@ -84,7 +85,7 @@ impl Run<'_> {
         }
     }
 
-    /// The things come while the task runs.
+    /// Items arrive while the task runs.
     async fn loses_nothing_when_polls_are_dropped(&mut self) {
         let mut task = start(self.test, self.offsets.clone()).await;
         self.add(FIRST).await;
@@ -104,7 +105,7 @@ impl Run<'_> {
         in_time("stopping", task.stop()).await;
     }
 
-    /// The pause comes in the middle of a backlog, and things are added meanwhile.
+    /// Pauses mid-backlog and adds items meanwhile.
     async fn goes_on_after_a_pause(&mut self) {
         let most = self.test.max_buffered();
         self.add(3 * most).await;

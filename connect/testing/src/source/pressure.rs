@@ -1,11 +1,11 @@
-//! The checks of a source that is not polled for a while, because it is paused or because Kafka takes no more.
+//! Pause and backpressure checks for sources.
 
 use connect_api::{SourceRecord, SourceTask};
 
 use super::{Committed, MORE, SourceUnderTest, content, poll, read, start};
 use crate::{PAUSE, in_time};
 
-/// `offsets` are those of the last thing that the system has.
+/// `offsets` refers to the last item in the system.
 pub(super) async fn check(test: &mut dyn SourceUnderTest, offsets: Committed) {
     let count = 3 * test.max_buffered();
     test.add(count).await;
@@ -13,7 +13,7 @@ pub(super) async fn check(test: &mut dyn SourceUnderTest, offsets: Committed) {
     goes_on_after_a_pause(test, offsets, &backlog).await;
 }
 
-/// A worker can hold back between two polls only.
+/// A worker can apply backpressure only between polls.
 async fn gives_a_backlog_in_parts(
     test: &dyn SourceUnderTest,
     offsets: Committed,
@@ -32,7 +32,7 @@ async fn gives_a_backlog_in_parts(
     backlog
 }
 
-/// The pause comes in the middle of the backlog, and things are added meanwhile.
+/// Pauses mid-backlog and adds items meanwhile.
 async fn goes_on_after_a_pause(
     test: &mut dyn SourceUnderTest,
     mut offsets: Committed,
@@ -50,7 +50,7 @@ async fn goes_on_after_a_pause(
     }
     while found.len() < backlog.len() + MORE {
         found.extend(next_records(&mut *task).await);
-        // After each poll, so as not to wait for records that are lost.
+        // Check after each poll, to avoid waiting for lost records.
         let same = found.iter().zip(backlog).all(|(one, other)| content(one) == content(other));
         assert!(same, "{DIFFERENT}");
     }

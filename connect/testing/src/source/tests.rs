@@ -1,4 +1,4 @@
-//! A source that counts, with one mistake for each check of pauses and back-pressure.
+//! A counting source with an injectable bug for each pause and backpressure check.
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
@@ -13,9 +13,9 @@ const POLL_SIZE: usize = 4;
 enum Mistake {
     GivesAllAtOnce,
     ReadsAllAhead,
-    /// When something new comes while things wait.
+    /// Triggered when items arrive during a backlog.
     DropsTheOldest,
-    /// When something new comes while things wait.
+    /// Triggered when items arrive during a backlog.
     GivesTheNewestFirst,
 }
 
@@ -24,7 +24,7 @@ struct Counter {
     mistake: Option<Mistake>,
     things: Arc<AtomicUsize>,
     handed_out: Arc<AtomicUsize>,
-    /// Of a task: the things that it knows of and has not given yet, and the first that it does not know of.
+    /// Per-task state: discovered but unsent items, and the first undiscovered item.
     waiting: Vec<usize>,
     next: usize,
 }
@@ -118,30 +118,30 @@ async fn check(mistake: Mistake) {
 }
 
 #[tokio::test]
-async fn a_source_without_a_mistake_conforms() {
+async fn correct_source_conforms() {
     check_source(&mut Counter::default()).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "one poll gives 300 records")]
-async fn a_poll_without_a_limit_is_found() {
+async fn detects_unbounded_poll() {
     check(Mistake::GivesAllAtOnce).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "not polled reads 296 ahead")]
-async fn reading_ahead_without_a_limit_is_found() {
+async fn detects_unbounded_read_ahead() {
     check(Mistake::ReadsAllAhead).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "missing, or come in another order, after a pause")]
-async fn a_loss_in_a_pause_is_found() {
+async fn detects_loss_during_pause() {
     check(Mistake::DropsTheOldest).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "missing, or come in another order, after a pause")]
-async fn another_order_after_a_pause_is_found() {
+async fn detects_reordering_after_pause() {
     check(Mistake::GivesTheNewestFirst).await;
 }

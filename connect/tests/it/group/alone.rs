@@ -1,4 +1,4 @@
-//! A worker that is the only one of its group.
+//! Single-worker groups.
 
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ async fn assert_goes_on(worker: WorkerHandle, name: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn tasks_go_on_after_the_broker_was_away_for_longer_than_the_session() {
+async fn tasks_resume_after_outage_longer_than_session() {
     let mut platform = Platform::without_worker().await;
     let worker = join(member_config(&platform)).await;
     put_probe(&worker, "outage", 1).await;
@@ -35,7 +35,7 @@ async fn tasks_go_on_after_the_broker_was_away_for_longer_than_the_session() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn tasks_go_on_after_the_worker_was_expelled() {
+async fn tasks_resume_after_worker_is_expelled() {
     let platform = Platform::without_worker().await;
     let proxy = Proxy::start(platform.bootstrap().parse().unwrap());
     let mut config = member_config(&platform);
@@ -54,9 +54,9 @@ async fn tasks_go_on_after_the_worker_was_expelled() {
     assert_goes_on(worker, "expelled").await;
 }
 
-/// The session is far longer than the test's patience.
+/// The session timeout far exceeds the test timeout.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_with_a_name_does_not_wait_for_its_session_on_another_port() {
+async fn named_worker_rejoins_immediately_on_another_port() {
     let platform = Platform::without_worker().await;
     let mut config = member_config(&platform);
     for (key, value) in [("session.timeout.ms", "600000"), ("worker.instance.name", "only")] {

@@ -42,7 +42,7 @@ async fn committed(platform: &Platform, count: usize) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_line_comes_once_though_its_worker_is_cut_off() {
+async fn delivers_each_line_once_despite_network_partition() {
     let platform = Platform::without_worker().await;
     let proxy = Proxy::start(platform.bootstrap().parse().unwrap());
     let leader =
@@ -72,7 +72,7 @@ async fn each_line_comes_once_though_its_worker_is_cut_off() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_leader_fences_the_last_leader_and_tasks_that_are_no_more() {
+async fn leader_fences_previous_leader_and_removed_tasks() {
     let platform = Platform::without_worker().await;
     platform.produce("t", &[]).await;
     let client = platform.client();

@@ -82,7 +82,7 @@ async fn a_restart_reaches_the_worker_that_runs_the_task() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_workers_hand_in_task_configurations_and_files_outside_the_folder() {
+async fn only_workers_may_submit_task_configs_and_outside_files() {
     let (platform, _others) = three_workers().await;
     let outside = platform.file("../outside.txt");
     let config = json!({ "connector.class": "FileStreamSource", "file": outside, "topic": "t" });

@@ -1,4 +1,4 @@
-//! A member of the group that answers as Kafka's workers do.
+//! A fake group member that behaves like a Java worker.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::support::Platform;
 
-/// As a worker of Kafka's that has read its config topic to `offset`, and has no connectors.
+/// A Java worker with no connectors that has read its config topic up to `offset`.
 #[derive(Debug)]
 pub(super) struct KafkaWorker {
     offset: AtomicI64,
@@ -34,8 +34,9 @@ impl KafkaWorker {
         (worker, member)
     }
 
-    /// It has the leader's config topic: after an assignment that has not failed it reads that, and after a failed one it only joins again.
-    /// Returns the first assignment that has jobs, and leaves.
+    /// Simulates a worker with the leader's config topic, which catches up after a successful
+    /// assignment and only rejoins after a failed one. Returns the first assignment with jobs, and
+    /// leaves.
     pub(super) async fn catch_up(platform: &Platform, offset: i64) -> Assignment {
         let (worker, member) = KafkaWorker::join(platform, offset).await;
         let mut assignments = worker.assignment.subscribe();
@@ -53,8 +54,8 @@ impl KafkaWorker {
         }
     }
 
-    /// It has another config topic: it joins again whenever it gets an assignment by another offset than its own. It leaves when the
-    /// token is cancelled.
+    /// Simulates a worker with a different config topic, which rejoins on every offset mismatch.
+    /// Leaves when the token is cancelled.
     pub(super) async fn stray(platform: &Platform, offset: i64) -> CancellationToken {
         let (worker, member) = KafkaWorker::join(platform, offset).await;
         let assignments = worker.assignment.subscribe();

@@ -1,4 +1,4 @@
-//! What the leader writes, and what a former one must not.
+//! Writes by current and former leaders.
 
 use connect::WorkerConfig;
 use connect::herder::PutMode;
@@ -10,7 +10,7 @@ use super::{join, member_config, put_probe, until_shared};
 use crate::support::{Platform, eventually};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_former_leader_does_not_send_what_it_could_not_write() {
+async fn former_leader_discards_unsent_writes() {
     let platform = Platform::without_worker().await;
     let proxy = Proxy::start(platform.bootstrap().parse().unwrap());
     let bootstrap = proxy.address.to_string();
@@ -33,7 +33,7 @@ async fn a_former_leader_does_not_send_what_it_could_not_write() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn unsigned_task_configurations_name_no_other_files_outside_the_folder() {
+async fn unsigned_task_configs_cannot_add_outside_files() {
     let mut platform = Platform::without_worker().await;
     let mut config = member_config(&platform);
     config.properties.insert("connect.protocol".to_owned(), "compatible".to_owned());
@@ -50,7 +50,7 @@ async fn unsigned_task_configurations_name_no_other_files_outside_the_folder() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_program_patches_through_a_follower_as_it_puts() {
+async fn programmatic_patch_through_follower_behaves_like_put() {
     let platform = Platform::without_worker().await;
     let (_leader, follower) =
         (join(member_config(&platform)).await, join(member_config(&platform)).await);

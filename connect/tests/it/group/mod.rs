@@ -41,7 +41,7 @@ async fn put_probe(worker: &WorkerHandle, name: &str, tasks: usize) {
     worker.herder().put_config(name, config, PutMode::CreateOrUpdate, None).await.unwrap();
 }
 
-/// Waits until each of the workers shows that each of them runs `each` tasks of a connector, and that there are no others.
+/// Waits until all workers report exactly `each` of the connector's tasks per worker.
 async fn until_shared(workers: &[&WorkerHandle], name: &str, each: usize) {
     let expected: BTreeMap<String, usize> =
         workers.iter().map(|worker| (worker.rest_addr().to_string(), each)).collect();

@@ -1,4 +1,4 @@
-//! A source without records, which counts the starts of its tasks and notices one that runs twice at a time.
+//! A source without records that counts task starts and detects concurrent duplicates.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -25,14 +25,14 @@ pub(super) struct Runs {
     pub(super) most_at_once: u32,
 }
 
-/// By connector and task. Tests name their connectors differently.
+/// Keyed by connector and task. Each test uses a distinct connector name.
 static RUNS: Mutex<BTreeMap<(String, u32), Runs>> = Mutex::new(BTreeMap::new());
 
 pub(super) fn runs(connector: &str) -> Vec<Runs> {
     RUNS.lock().iter().filter(|((name, _), _)| name == connector).map(|(_, runs)| *runs).collect()
 }
 
-/// By how much its tasks delay their start and their stop.
+/// Holds the delay of task start and stop.
 struct Probe(Duration);
 
 impl Connector for Probe {

@@ -1,4 +1,4 @@
-//! One worker's way to the broker, which can be cut.
+//! A proxy between a worker and the broker that can simulate a partition.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use parking_lot::{Condvar, Mutex};
 use test_proxy::{Action, Direction, Framing};
 
-/// The first request with these bytes cuts the way, and does not arrive.
+/// The first request containing these bytes is dropped and starts the partition.
 type Trigger = Arc<Mutex<Option<&'static [u8]>>>;
 
 #[derive(Clone)]
@@ -18,12 +18,12 @@ pub(super) struct Proxy {
 }
 
 impl Proxy {
-    /// While the way is cut, it closes new connections at once.
+    /// Starts a proxy that closes new connections during a partition.
     pub(super) fn start(broker: SocketAddr) -> Proxy {
         Proxy::listen(broker, false)
     }
 
-    /// While the way is cut, it keeps new connections open without an answer.
+    /// Starts a proxy that leaves new connections hanging during a partition.
     pub(super) fn holding(broker: SocketAddr) -> Proxy {
         Proxy::listen(broker, true)
     }
@@ -42,7 +42,7 @@ impl Proxy {
         proxy
     }
 
-    /// Where an answer names the broker, it names the proxy instead.
+    /// Rewrites the broker's address in responses to the proxy's.
     fn filter(&self, broker: SocketAddr, direction: Direction, frame: &mut [u8]) -> Action {
         let has = |wanted: &mut &[u8]| frame.windows(wanted.len()).any(|bytes| bytes == *wanted);
         if direction == Direction::Response {

@@ -1,4 +1,4 @@
-//! Workers come and go, and every task runs on one of them.
+//! Task distribution as workers join and leave.
 
 use connect::Worker;
 
@@ -56,7 +56,7 @@ async fn a_leader_that_is_cut_off_stops_its_tasks_before_others_start_them() {
     assert_each_ran_alone("cut");
 }
 
-/// The session is far longer than the test's patience.
+/// The session timeout far exceeds the test timeout.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_killed_worker_does_not_wait_for_its_own_session() {
     let platform = Platform::without_worker().await;
@@ -80,7 +80,7 @@ async fn a_killed_worker_does_not_wait_for_its_own_session() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn workers_with_another_config_topic_form_a_group_of_their_own() {
+async fn workers_with_different_config_topic_form_separate_group() {
     let platform = Platform::without_worker().await;
     let mut config = member_config(&platform);
     config.config_topic = "other-configs".to_owned();
@@ -93,7 +93,7 @@ async fn workers_with_another_config_topic_form_a_group_of_their_own() {
     until_shared(&[&first], "here", 2).await;
     assert_eq!(first.herder().connectors().unwrap(), ["here"]);
     first.shutdown().await;
-    // Although nobody is left in the first group.
+    // This holds even though the first group is now empty.
     let later = join(config).await;
     until_shared(&[&other, &later], "there", 1).await;
     tokio::join!(other.shutdown(), later.shutdown());

@@ -8,9 +8,9 @@ use super::kafka_worker::KafkaWorker;
 use super::{join, member_config, probe, put_probe, until_shared};
 use crate::support::{Platform, eventually};
 
-/// The stranger is ahead or behind, and leads or follows. The config topic has no session key.
+/// The other worker is ahead or behind, as leader or follower. The config topic has no session key.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_leaves_the_group_to_kafkas_workers_with_another_config_topic() {
+async fn leaves_group_of_java_workers_with_different_config_topic() {
     let case = async |offset: i64, leads: bool| {
         let (platform, name) = (Platform::without_worker().await, format!("beside{offset}{leads}"));
         let mut config = member_config(&platform);
@@ -37,7 +37,8 @@ async fn a_worker_leaves_the_group_to_kafkas_workers_with_another_config_topic()
     tokio::join!(case(1000, true), case(1000, false), case(-1, true), case(-1, false));
 }
 
-/// The stranger is ahead or behind, and leads or follows. Kafka's workers may have written the session key, and would not move.
+/// The other worker is ahead or behind, as leader or follower. Java workers may have written the
+/// session key, and would not move.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stray_worker_does_not_move_the_workers_of_a_shared_config_topic() {
     let case = async |offset: i64, leads: bool| {
@@ -69,7 +70,8 @@ async fn a_stray_worker_does_not_move_the_workers_of_a_shared_config_topic() {
     tokio::join!(case(1000, true), case(1000, false), case(-1, true), case(-1, false));
 }
 
-/// Kafka's workers may have the config topic with the session key. They would stay in the group, and run every task too.
+/// A session key suggests that Java workers share the topic. They would stay in the group and
+/// duplicate every task.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stray_leader_does_not_move_the_workers_of_a_shared_config_topic() {
     let platform = Platform::without_worker().await;
@@ -106,7 +108,7 @@ async fn a_stray_leader_does_not_move_the_workers_of_a_shared_config_topic() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn kafkas_worker_that_joins_behind_gets_its_first_jobs_after_a_session_key() {
+async fn lagging_java_worker_gets_jobs_after_session_key() {
     let platform = Platform::without_worker().await;
     let worker = join(member_config(&platform)).await;
     put_probe(&worker, "behind", 2).await;
@@ -148,7 +150,7 @@ async fn a_marker_at_the_end_of_the_config_topic_is_not_counted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_with_the_url_of_another_gets_nothing_until_that_has_left() {
+async fn worker_with_duplicate_url_gets_no_jobs_until_other_leaves() {
     let platform = Platform::without_worker().await;
     let first = join(member_config(&platform)).await;
     put_probe(&first, "same", 2).await;

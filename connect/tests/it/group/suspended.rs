@@ -1,4 +1,4 @@
-//! A lone worker whose lease ends while a task is in the middle of something that the worker needs to join again.
+//! Lease expiry on a lone worker while a task holds a resource needed to rejoin.
 
 use connect::herder::PutMode;
 use connect::{WorkerConfig, WorkerHandle};
@@ -39,7 +39,7 @@ impl Alone {
         self.worker.herder().put_config("file", config, PutMode::Create, None).await.unwrap();
     }
 
-    /// The lease has ended by then.
+    /// Waits for expulsion, by which time the lease has expired.
     async fn until_expelled(&self) {
         let admin = self.platform.client().admin();
         eventually("the group is empty", || async {
@@ -58,9 +58,10 @@ impl Alone {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_joins_again_though_a_task_was_suspended_while_it_connected() {
+async fn rejoins_when_task_is_suspended_while_connecting() {
     let test = async {
-        // The next request with the topic's name is the task's CreateTopics, for which it then connects again.
+        // The next request with the topic's name is the task's CreateTopics, for which it then
+        // connects again.
         let alone = Alone::start(&[]).await;
         let (workers, file) = ([&alone.worker], alone.platform.file("in.txt"));
         put_probe(&alone.worker, "beside", 1).await;
@@ -80,9 +81,9 @@ async fn a_worker_joins_again_though_a_task_was_suspended_while_it_connected() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_joins_again_though_a_task_was_suspended_while_it_fenced_earlier_ones() {
+async fn rejoins_when_task_is_suspended_while_fencing() {
     let test = async {
-        // A leader that gave up reading the config topic soon would assign without its producer.
+        // With a short config read timeout, the leader would assign without its producer.
         let properties =
             [("exactly.once.source.support", "enabled"), ("worker.sync.timeout.ms", "600000")];
         let alone = Alone::start(&properties).await;

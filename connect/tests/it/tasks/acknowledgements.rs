@@ -1,4 +1,4 @@
-//! What a source task learns about its records, and what it adds to the worker's metrics.
+//! Source task acknowledgements and gauges.
 
 use client::Isolation::{ReadCommitted, ReadUncommitted};
 use serde_json::json;
@@ -8,7 +8,7 @@ use super::{metric, read, values};
 use crate::support::eventually;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn records_count_when_kafka_has_them_or_their_letters_and_gauges_go_with_their_task() {
+async fn acknowledges_written_or_dead_lettered_records_and_removes_gauges_with_task() {
     let mut platform = super::start(&[]).await;
     let config = json!({
         "connector.class": "Numbers", "topic": "t", "count": "12", "acknowledgements": "acks",
@@ -17,7 +17,7 @@ async fn records_count_when_kafka_has_them_or_their_letters_and_gauges_go_with_t
     let offsets = super::numbers(0..12);
     platform.until_lines("acks", &offsets.iter().map(String::as_str).collect::<Vec<_>>()).await;
 
-    // The converter takes no strings.
+    // The converter rejects strings.
     let mut refused = config;
     refused["value.converter"] = json!("ByteArrayConverter");
     refused["acknowledgements"] = json!("letters");
@@ -50,7 +50,7 @@ async fn records_count_when_kafka_has_them_or_their_letters_and_gauges_go_with_t
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn records_of_a_transaction_count_when_it_is_committed() {
+async fn acknowledges_transactional_records_on_commit() {
     let host = Host::start().await;
     let task = host.run(&json!({
         "connector.class": "Numbers", "topic": "t", "count": "9", "acknowledgements": "acks",

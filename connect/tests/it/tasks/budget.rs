@@ -12,7 +12,7 @@ const TASKS: usize = 100;
 const RECORDS: usize = 30;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_hundred_tasks_stay_within_the_budget_and_finish_beside_one_that_is_stuck() {
+async fn hundred_tasks_finish_within_budget_despite_stuck_task() {
     let mut platform = super::start(&[
         ("tasks.buffer.memory", &BUDGET.to_string()),
         ("task.stall.timeout.ms", "1000"),
@@ -20,7 +20,7 @@ async fn a_hundred_tasks_stay_within_the_budget_and_finish_beside_one_that_is_st
     ])
     .await;
     let held = || async { metric(&platform, "task_buffer_bytes").await.unwrap() };
-    // It has records without end, and its producer sends none of them.
+    // This task has unlimited records, and its producer sends none.
     let stuck = json!({
         "connector.class": "Numbers", "topic": "stuck", "count": "1000000000", "width": "10000",
         "producer.override.linger.ms": "3600000", "producer.override.batch.size": "1000000000",
@@ -35,7 +35,7 @@ async fn a_hundred_tasks_stay_within_the_budget_and_finish_beside_one_that_is_st
     let of_stuck = held().await;
     assert!(of_stuck <= BUDGET / 2, "{of_stuck}");
 
-    // Together they have twice the budget to write, and their producers hold on to it for a while.
+    // Together these write twice the budget, and their producers linger.
     let many = json!({
         "connector.class": "Numbers", "topic": "t", "count": RECORDS.to_string(), "width": "10000", "tasks.max": TASKS.to_string(),
         "producer.override.linger.ms": "200", "producer.override.batch.size": "500000",

@@ -79,7 +79,7 @@ async fn the_leader_fences_a_task_that_has_no_successor() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_task_commits_its_interval_when_it_stops_and_one_of_old_configs_writes_nothing() {
+async fn commits_on_stop_and_stale_task_writes_nothing() {
     let host = Host::start().await;
     with_open_transaction(&host).await.stop().await;
     write_lines(&host, 50..60);
@@ -96,13 +96,13 @@ async fn a_connector_commits_and_aborts_its_own_transactions() {
         "connector.class": "Numbers", "topic": "t", "count": "45", "transaction.boundary": "connector",
         "record.2": "commit", "record.12": "abort", "poll.15": "commit", "poll.25": "abort", "record.32": "commit",
     }));
-    // Not by their number: an abort drops records that are not sent yet.
+    // Do not count records, since an abort drops unsent ones.
     eventually("the last record", || async {
         let last = values(&host.platform, "t", ReadUncommitted).await.pop();
         if last.as_deref() == Some("44") { Ok(()) } else { Err(format!("{last:?}")) }
     })
     .await;
-    // It has not ended the last one, so that is aborted.
+    // The last transaction is still open, so it is aborted.
     task.stop().await;
     let committed = [numbers(0..3), numbers(13..20), numbers(30..33)].concat();
     assert_eq!(values(&host.platform, "t", ReadCommitted).await, committed);
@@ -111,7 +111,7 @@ async fn a_connector_commits_and_aborts_its_own_transactions() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_the_connector_or_the_worker_cannot_do_is_refused() {
+async fn rejects_unsupported_exactly_once_settings() {
     let host = Host::start().await;
     let undeclared = json!({ "connector.class": "Numbers", "exactly.once.support": "REQUIRED" });
     let mut too_long = file_source("interval");
@@ -131,7 +131,7 @@ async fn what_the_connector_or_the_worker_cannot_do_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_sink_that_its_worker_has_lost_neither_flushes_nor_commits() {
+async fn disowned_sink_neither_flushes_nor_commits() {
     let host = Host::start().await;
     host.platform.produce("t", &[Some("one")]).await;
     let task = host.run(&json!({ "connector.class": "Gate", "topics": "t" }));

@@ -1,4 +1,4 @@
-//! A sink that lets only its closed files be committed, and closes them by the clock.
+//! A sink that commits only closed files and closes them on a timer.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -12,7 +12,8 @@ use crate::support::{Platform, append};
 
 const IDLE: &str = "rotate.idle.ms";
 
-/// Begins at offset 1 where it has got the topic's id. Its first attempt to close a file fails. A file is a line in `out.txt`.
+/// Starts at offset 1 if given the topic ID. The first close fails. Each file is a line in
+/// `out.txt`.
 #[derive(Default)]
 struct Files {
     out: PathBuf,
@@ -102,9 +103,9 @@ impl SinkTask for Files {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_last_file_of_a_finished_input_is_closed_and_committed_without_further_records() {
+async fn commits_last_file_of_finite_input() {
     let mut platform = Platform::without_worker().await;
-    // Only the task's wish leads to a commit.
+    // Commit only at the task's request.
     platform.flush_interval_ms = 600_000;
     let mut config = platform.worker_config();
     config.plugins = config.plugins.for_finished_files();

@@ -1,4 +1,4 @@
-//! Runs tasks without a herder, so that a test can run one twice, or take it from its worker.
+//! Runs tasks without a herder, so that tests can duplicate or disown them.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -26,7 +26,7 @@ const PATIENCE: std::time::Duration = std::time::Duration::from_secs(60);
 /// The name of the connector of all these tasks.
 pub(super) const NAME: &str = "a";
 
-/// A broker, and what the tasks of a worker with exactly-once sources share.
+/// A broker and the shared state of a worker with exactly-once sources.
 pub(super) struct Host {
     pub(super) platform: Platform,
     pub(super) shared: Arc<Shared>,
@@ -35,7 +35,7 @@ pub(super) struct Host {
 impl Host {
     pub(super) async fn start() -> Host {
         let mut platform = Platform::without_worker().await;
-        // Offsets are committed where a test wants that, and not by the clock.
+        // Disable periodic commits.
         platform.flush_interval_ms = 600_000;
         let mut config = platform.worker_config();
         config.plugins.add(super::plugins::all());
@@ -132,7 +132,7 @@ impl Task {
         assert_eq!(self.ended().await, None);
     }
 
-    /// Ends the task where it stands.
+    /// Kills the task.
     pub(super) async fn kill(self) {
         self.owner.has_lost_task.store(true, Ordering::Relaxed);
         self.stop().await;

@@ -31,7 +31,7 @@ async fn start(properties: &[(&str, &str)]) -> Platform {
     platform
 }
 
-/// Everything that partition 0 of a topic holds now. Committed records are read beyond the end of open transactions.
+/// Reads all of partition 0. Committed reads wait for open transactions to end.
 pub(crate) async fn read(
     platform: &Platform,
     topic: &'static str,
@@ -77,7 +77,7 @@ pub(crate) fn numbers(range: Range<usize>) -> Vec<String> {
     range.map(|number| number.to_string()).collect()
 }
 
-/// The value of one of the worker's metrics, which is named with its labels.
+/// Returns a worker metric. `name` includes its labels.
 async fn metric(platform: &Platform, name: &str) -> Option<usize> {
     let text = transport::http::plain()
         .build()
@@ -93,7 +93,8 @@ async fn metric(platform: &Platform, name: &str) -> Option<usize> {
     text.lines().find_map(|line| line.strip_prefix(&name)?.trim_end_matches(".0").parse().ok())
 }
 
-/// Waits until the first task of a connector is stalled or not, in its status and in the metric. Returns its status.
+/// Waits until the first task of a connector is stalled or not, in its status and in the metric.
+/// Returns its status.
 async fn until_stalled(platform: &Platform, name: &str, is_stalled: bool) -> serde_json::Value {
     eventually(name, || async {
         let status = platform.get(&format!("/connectors/{name}/tasks/0/status")).await.1;

@@ -27,10 +27,10 @@ async fn offsets_are_read_beyond_an_open_transaction_and_not_from_an_aborted_one
     other.init_transactions().await.unwrap();
     other.begin_transaction().await.unwrap();
     other.send(offset(1, 99)).await.unwrap().await.unwrap();
-    // No reader of committed records sees this one before that transaction has ended.
+    // `read_committed` consumers cannot see this record until the transaction ends.
     host.shared.producer.send(offset(0, 5)).await.unwrap().await.unwrap();
     let abort = async {
-        // Long enough for a reader that does not wait to be through.
+        // Long enough for a reader that does not wait to finish.
         tokio::time::sleep(std::time::Duration::from_millis(200)).await;
         other.abort_transaction().await.unwrap();
     };
@@ -83,7 +83,7 @@ async fn offsets_in_a_connectors_own_topic_are_shown_altered_and_reset() {
     platform.stop_worker().await;
 }
 
-/// What a task that was killed in the middle of a commit leaves in an offset topic.
+/// Leaves an open transaction in an offset topic, like a task killed mid-commit.
 async fn open_transaction(client: &client::Client, id: &str, topic: &str) -> TransactionalProducer {
     TopicSpec::internal(topic, 1, -1).create(&client.admin()).await.unwrap();
     let mut config = TransactionConfig::new(id);
@@ -118,7 +118,7 @@ async fn a_worker_starts_while_a_transaction_is_open_in_its_offset_topic() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_offset_topic_is_neither_one_of_the_workers_others_nor_the_value_of_a_provider() {
+async fn offset_topic_cannot_be_reserved_topic_or_provider_value() {
     let mut platform = super::start(&[]).await;
     let worker = platform.worker_config();
     for topic in [&worker.config_topic, &worker.status_topic, "${env:PASSWORD}"] {
@@ -132,7 +132,7 @@ async fn an_offset_topic_is_neither_one_of_the_workers_others_nor_the_value_of_a
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_workers_topic_stands_in_for_one_that_is_not_compacted_only_if_that_has_no_offsets() {
+async fn non_compacted_offset_topic_falls_back_only_without_offsets() {
     let mut platform = super::start(&[]).await;
     let client = platform.client();
     client.admin().create_topics(vec![client::NewTopic::new("own")]).await.unwrap();

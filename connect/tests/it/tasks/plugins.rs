@@ -1,4 +1,4 @@
-//! Connectors whose behaviour a test chooses.
+//! Configurable test connectors.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -47,9 +47,10 @@ impl SinkConnector for Tasks {
     }
 }
 
-/// Writes the numbers below `count` to `topic`, ten with each poll, padded to `width`. The keys `record.N` and `poll.N` say how the
-/// transaction ends after the number N, or after the poll that has it. At its end it waits for its source while the file
-/// `away` exists. It writes its acknowledgements to the file that the key `acknowledgements` names.
+/// Writes the numbers below `count` to `topic`, ten per poll, padded to `width`. `record.N` and
+/// `poll.N` end the transaction after number N or its poll. Once done, reports an unavailable
+/// source while the file `away` exists. Logs acknowledgements to the file named by
+/// `acknowledgements`.
 #[derive(Default)]
 struct Numbers {
     config: Config,
@@ -145,7 +146,8 @@ impl SourceTask for Numbers {
     }
 }
 
-/// Takes no records while the file `closed` exists, and writes the name of each call that does something to the file `calls`.
+/// Rejects records while the file `closed` exists, and logs each effective call to the file
+/// `calls`.
 #[derive(Default)]
 struct Gate {
     folder: PathBuf,

@@ -1,4 +1,4 @@
-//! A source hands its records to the producer in runs, and one in the middle of a run fails.
+//! Failures in the middle of a run of source records.
 
 use client::Isolation::ReadCommitted;
 use client::NewTopic;
@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::{numbers, values};
 use crate::support::{append, eventually};
 
-/// More than a run has.
+/// More records than fit in one run.
 const GOOD: usize = 300;
 
 async fn assert_commits_up_to(bad: &str, mut config: Value) {
@@ -30,7 +30,7 @@ async fn assert_commits_up_to(bad: &str, mut config: Value) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn offsets_are_committed_up_to_a_record_that_the_broker_refuses() {
+async fn commits_up_to_record_rejected_by_broker() {
     assert_commits_up_to(&"long".repeat(1000), json!({})).await;
 }
 
@@ -45,7 +45,7 @@ async fn offsets_are_committed_up_to_a_record_that_cannot_be_transformed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_run_goes_on_behind_a_refused_record_that_is_tolerated() {
+async fn run_continues_after_tolerated_rejection() {
     let mut platform = super::start(&[]).await;
     let topic = NewTopic::new("t").with_partitions(1).with_config("max.message.bytes", "2000");
     platform.client().admin().create_topics(vec![topic]).await.unwrap();

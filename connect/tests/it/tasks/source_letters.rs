@@ -1,4 +1,4 @@
-//! Records of a source that a transformation or a converter refuses.
+//! Source records rejected by a transformation or converter.
 
 use client::Isolation::ReadCommitted;
 use client::{ConfigOp, ConsumerRecord, NewTopic};
@@ -8,7 +8,7 @@ use super::host::Host;
 use super::{read, values};
 use crate::support::append;
 
-/// The example of the manual. It takes lines that are numbers.
+/// The documented example, which accepts only numeric lines.
 fn source() -> Value {
     let (_, example) =
         include_str!("../../../../docs/concepts/connect.md").split_once("```json\n").unwrap();
@@ -22,7 +22,7 @@ fn header(letter: &ConsumerRecord, name: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_offset_is_committed_only_after_its_letter_is_written() {
+async fn commits_offset_only_after_dead_letter_is_written() {
     let mut platform = super::start(&[]).await;
     let admin = platform.client().admin();
     admin
@@ -51,7 +51,7 @@ async fn an_offset_is_committed_only_after_its_letter_is_written() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn letters_are_part_of_the_transaction_also_that_of_a_record_that_is_too_large() {
+async fn dead_letters_are_transactional_even_for_oversized_records() {
     let host = Host::start().await;
     append(&host.platform.file("in.txt"), &format!("1\ntwo\n{}\n4\n", "x".repeat(5000)));
     let mut config = source();
@@ -73,8 +73,7 @@ async fn letters_are_part_of_the_transaction_also_that_of_a_record_that_is_too_l
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_record_that_the_converter_refuses_gets_a_letter_and_one_that_is_filtered_out_gets_none()
-{
+async fn dead_letters_converter_failures_but_not_filtered_records() {
     let mut platform = super::start(&[]).await;
     append(&platform.file("in.txt"), "1\n");
     for (name, key, value) in [
@@ -95,7 +94,7 @@ async fn a_record_that_the_converter_refuses_gets_a_letter_and_one_that_is_filte
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_source_whose_letter_topic_cannot_be_created_goes_on_and_says_so() {
+async fn continues_and_reports_when_dead_letter_topic_creation_fails() {
     let mut platform = super::start(&[]).await;
     append(&platform.file("in.txt"), "two\n");
     let mut config = source();

@@ -8,7 +8,7 @@ use crate::support::append;
 const IMPATIENT: [(&str, &str); 1] = [("task.stall.timeout.ms", "300")];
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_sink_that_takes_nothing_is_stalled_until_it_does() {
+async fn sink_is_stalled_until_it_accepts_records() {
     let mut platform = super::start(&IMPATIENT).await;
     append(&platform.file("closed"), "");
     platform.produce("t", &[Some("one")]).await;

@@ -1,4 +1,4 @@
-//! One value as another type, by the rules of Java's casts.
+//! Casts values using Java's rules.
 
 use connect_api::logical::{TIME, decimal_scale, decimal_to_string};
 use connect_api::{DataError, Schema, Type, Value, base64, number_text};

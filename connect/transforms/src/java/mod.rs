@@ -1,4 +1,4 @@
-//! What configurations say in the languages of Java's library.
+//! Java-compatible regular expressions, date formats and numbers.
 
 pub(crate) mod date;
 pub(crate) mod number;

@@ -1,4 +1,5 @@
-//! Numbers as other numbers and from text, as Java converts them. Each function gives `None` for a type that is no number or boolean.
+//! Java-compatible number conversion and parsing. Each function returns `None` unless the target is
+//! numeric or boolean.
 
 use connect_api::{Type, Value};
 
@@ -16,7 +17,7 @@ pub(crate) fn from_long(number: i64, to: Type) -> Option<Value> {
     })
 }
 
-/// The fraction is cut off, and what is too large becomes the largest int or long.
+/// Truncates the fraction and saturates at the int or long range.
 pub(crate) fn from_float(number: f64, to: Type) -> Option<Value> {
     match to {
         Type::Float32 => Some(Value::Float32(number as f32)),
@@ -26,7 +27,7 @@ pub(crate) fn from_float(number: f64, to: Type) -> Option<Value> {
     }
 }
 
-/// From a decimal number such as `-12.34`. An integer keeps the lowest bits of what stands before the point.
+/// Converts a decimal such as `-12.34`. Integers keep the low bits of the integer part.
 pub(crate) fn from_decimal(text: &str, to: Type) -> Option<Value> {
     if matches!(to, Type::Float32 | Type::Float64) {
         return parse(text, to);
@@ -43,7 +44,7 @@ pub(crate) fn from_decimal(text: &str, to: Type) -> Option<Value> {
     from_long(if text.starts_with('-') { number.wrapping_neg() } else { number }, to)
 }
 
-/// `Integer.parseInt` and its kin; `None` also for a text that is no number of this type.
+/// Parses like `Integer.parseInt` and its equivalents. Returns `None` for invalid text.
 pub(crate) fn parse(text: &str, to: Type) -> Option<Value> {
     match to {
         Type::Int8 => text.parse().ok().map(Value::Int8),
@@ -57,7 +58,8 @@ pub(crate) fn parse(text: &str, to: Type) -> Option<Value> {
     }
 }
 
-/// A float of Java's as Rust reads it: without spaces around it and the letter of its type, and no `inf` or `nan`.
+/// Prepares a Java float for Rust's parser: strips whitespace and the type suffix, and rejects
+/// `inf` and `nan`.
 fn float(text: &str) -> Option<&str> {
     let text = text.trim_matches(|c| c <= ' ');
     match text.strip_prefix(['-', '+']).unwrap_or(text) {

@@ -1,4 +1,4 @@
-//! One point in time in another form. In between it is milliseconds since 1970.
+//! Converts between timestamp representations via epoch milliseconds.
 
 use connect_api::config::{ConfigDef, Parsed, Validator};
 use connect_api::logical::{DATE, TIME, TIMESTAMP};
@@ -77,7 +77,7 @@ impl Configured for Conversion {
 }
 
 impl Conversion {
-    /// The schema of what a value of `source` becomes.
+    /// Returns the output schema for `source`.
     pub(super) fn schema(&self, source: &Schema) -> Schema {
         if source.is_optional() { self.optional.clone() } else { self.required.clone() }
     }
@@ -109,7 +109,7 @@ impl Conversion {
             (Target::Timestamp, _) => Value::Int64(ms),
             (Target::Date, Some(_)) => Value::Int32(narrow(day)?),
             (Target::Time, Some(_)) => Value::Int32(narrow(time)?),
-            // No schema says what the number means, so it stays in milliseconds.
+            // Without a schema to give the unit, keep milliseconds.
             (Target::Date, None) => Value::Int64(ms.saturating_sub(time)),
             (Target::Time, None) => Value::Int64(time),
         })
@@ -127,7 +127,7 @@ fn holds_times(schema: &Schema) -> bool {
         || matches!(schema.name(), Some(DATE | TIME))
 }
 
-/// As Java's `TimeUnit`: rounds towards zero, and stops at the ends of a long.
+/// Rounds towards zero and saturates, like Java's `TimeUnit`.
 fn scale(count: i64, from_ns: i128, to_ns: i128) -> i64 {
     let scaled = i128::from(count) * from_ns / to_ns;
     i64::try_from(scaled).unwrap_or(if scaled < 0 { i64::MIN } else { i64::MAX })

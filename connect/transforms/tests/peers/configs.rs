@@ -30,7 +30,7 @@ const LITERALS: [&str; 16] = [
     "123456789012345678901",
 ];
 
-/// The classes with a language of their own get more cases.
+/// Classes with a pattern language get more cases.
 pub(crate) fn weight(class: &str) -> usize {
     if class.contains("Timestamp") || class.contains("Regex") { 4 } else { 1 }
 }
@@ -64,7 +64,7 @@ pub(crate) fn case(
     if rng.bool() {
         pairs.push(("replace.null.with.default", "false".to_owned()));
     }
-    // Now and then one is missing.
+    // Occasionally omit a key.
     pairs.retain(|_| rng.u8(..30) > 0);
     (pairs.into_iter().map(|(key, value)| (key.to_owned(), value)).collect(), records)
 }

@@ -1,4 +1,4 @@
-//! Records as JSON that keeps every type apart. `Originals.java` reads and writes the same.
+//! A type-preserving JSON encoding of records, shared with `Originals.java`.
 
 use connect_api::{ConnectRecord, Schema, SchemaAndValue, Value, base64};
 use serde_json::{Value as Json, json};

@@ -1,7 +1,9 @@
-//! Our transformations and predicates beside Kafka's own classes, on random records and configurations from a fixed seed.
+//! Differential tests against Kafka's transformations and predicates, with seeded random records
+//! and configurations.
 //!
-//! One JVM runs `Originals.java`: a line of JSON in for each case, and a line out. Both sides must refuse the same configurations and
-//! the same records, and make the same of all others. What differs on purpose (docs/guides/connect/transformations.md) is not generated.
+//! One JVM runs `Originals.java`, exchanging one JSON line per case. Both sides must reject the
+//! same inputs and produce the same output otherwise. Intentional differences
+//! (docs/guides/connect/transformations.md) are not generated.
 
 mod configs;
 mod json;
@@ -25,7 +27,7 @@ type Apply<'a> = dyn Fn(&ConnectRecord, Option<i64>) -> Result<Json, DataError> 
 struct Case {
     plugin: Plugin,
     config: Config,
-    /// Each with its offset, if it is a sink's.
+    /// Records, with offsets for sink records.
     records: Vec<(ConnectRecord, Option<i64>)>,
 }
 
@@ -57,7 +59,7 @@ impl Case {
     }
 }
 
-/// What Kafka's classes make of the cases.
+/// Runs the cases through Kafka's classes.
 fn originals(cases: &[Case]) -> Vec<Json> {
     let classpath = std::env::var("KAFKA_CLASSPATH")
         .expect("KAFKA_CLASSPATH must name Kafka's jars, with connect-transforms");
@@ -89,7 +91,7 @@ fn originals(cases: &[Case]) -> Vec<Json> {
 }
 
 #[test]
-fn every_class_does_what_kafkas_does() {
+fn every_class_matches_kafka() {
     let seed = std::env::var("SEED").map_or(1, |seed| seed.parse().unwrap());
     let mut rng = Rng::with_seed(seed);
     let mut cases = Vec::new();
@@ -131,6 +133,6 @@ fn every_class_does_what_kafkas_does() {
         );
     }
     assert!(differences.is_empty(), "with SEED={seed}");
-    // Two sides that refuse everything would agree too.
+    // Guard against both sides rejecting everything.
     assert!(worked.values().all(|records| *records >= CASES_PER_CLASS / 4), "{worked:?}");
 }

@@ -29,7 +29,7 @@ const ATOMS: [&str; 20] = [
 const REPEATS: [&str; 14] =
     ["", "", "", "", "*", "*", "+", "?", "*?", "+?", "*+", "{2}", "{1,2}", "{0,2}?"];
 
-/// It has the groups 1 and 2, of which the second is named `rest`.
+/// Generates a pattern with two groups, the second named `rest`.
 pub(crate) fn regex(rng: &mut Rng) -> String {
     let flags = pick(rng, &["", "", "", "(?i)", "^"]);
     let end = pick(rng, &[".*", ".*", ".*?", "", "$", r"\1.*"]);

@@ -78,7 +78,7 @@ fn data(rng: &mut Rng) -> SchemaAndValue {
     }
 }
 
-/// With maps for structs.
+/// Replaces structs with maps.
 fn plain(value: Value) -> Value {
     let Value::Struct(inner) = value else { return value };
     let names = inner.schema().fields().iter().map(|field| Value::string(&field.name));

@@ -53,7 +53,7 @@ impl DecimalMode {
 }
 
 impl Decimal {
-    /// Reads `-12.50`. The precise forms have null for `NaN` and the infinities.
+    /// Parses text such as `-12.50`. Precise modes map `NaN` and infinities to null.
     pub(crate) fn value(&self, text: &str) -> Option<Value> {
         let special = match text {
             "NaN" => Some("NAN"),
@@ -67,7 +67,7 @@ impl Decimal {
             _ if special.is_some() => Some(Value::Null),
             Decimal::Scaled(scale) => unscaled(text, *scale).map(Value::Bytes),
             Decimal::Variable(schema) => {
-                // Without the zeros at the end of the fraction.
+                // Strip trailing fractional zeros.
                 let text = if text.contains('.') { text.trim_end_matches('0') } else { text };
                 let scale = scale_of(text)?;
                 let values = vec![Value::Int32(scale), Value::Bytes(unscaled(text, scale)?)];
@@ -81,7 +81,7 @@ fn scale_of(text: &str) -> Option<i32> {
     text.split_once('.').map_or(0, |(_, fraction)| fraction.len()).try_into().ok()
 }
 
-/// In the fewest bytes, as Java has it.
+/// Returns the unscaled value in Java's minimal encoding.
 fn unscaled(text: &str, scale: i32) -> Option<Bytes> {
     let shortest = |bytes: &[u8]| {
         let is_padding = |pair: &&[u8]| matches!(pair, [0, 0..0x80] | [0xff, 0x80..=0xff]);
@@ -93,7 +93,7 @@ fn unscaled(text: &str, scale: i32) -> Option<Bytes> {
     }
 }
 
-/// The quick way for most numbers.
+/// Fast path for numbers that fit an `i64`.
 fn small(text: &str, scale: i32) -> Option<i64> {
     let digits = text.strip_prefix('-').unwrap_or(text);
     if digits.is_empty() || scale_of(text)? != scale {
@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_have_the_fewest_bytes() {
+    fn uses_minimal_encoding() {
         for (text, scale, bytes) in [
             ("-1.28", 2, &[0x80][..]),
             ("128", 0, &[0, 0x80]),

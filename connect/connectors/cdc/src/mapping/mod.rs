@@ -1,4 +1,4 @@
-//! The types that databases have in common, as the `*.mode` keys map them to Connect's.
+//! Mapping of common database types to Connect types, controlled by the `*.mode` keys.
 
 mod decimal;
 pub(crate) mod time;
@@ -90,22 +90,22 @@ pub(crate) fn enumeration(name: &str, allowed: &str) -> SchemaBuilder {
     semantic(Type::String, &format!("data.{name}")).parameter("allowed", allowed)
 }
 
-/// Its values have the lowest byte first.
+/// Returns the schema of a bit string, whose values are little-endian.
 pub(crate) fn bits(length: i32) -> SchemaBuilder {
     semantic(Type::Bytes, "data.Bits").parameter("length", length.to_string())
 }
 
-/// Without a copy.
+/// Converts bytes to a string value without copying.
 pub(crate) fn text(bytes: Bytes) -> Option<Value> {
     Str::from_utf8(bytes).ok().map(Value::String)
 }
 
-/// The schema that a struct has in a column.
+/// Builds the schema of a struct used as a column.
 pub(crate) fn in_column(schema: SchemaBuilder, is_required: bool) -> Schema {
     if is_required { schema.build() } else { schema.optional().build() }
 }
 
-/// What stands in a required field whose value is not known.
+/// Returns the placeholder for a required field whose value is unknown.
 pub(crate) fn zero(schema: &Schema) -> Value {
     match schema.type_() {
         _ if schema.is_optional() => Value::Null,

@@ -1,4 +1,4 @@
-//! Dates and times: their schemas, and SQL's way to write them.
+//! Schemas and SQL text formats of dates and times.
 
 use std::fmt::Write;
 
@@ -11,13 +11,13 @@ use super::semantic;
 pub(crate) enum TimeMode {
     /// Milliseconds or microseconds, as the column's precision needs.
     Adaptive,
-    /// The same, but a time of day always has microseconds.
+    /// Adaptive, but a time of day always uses microseconds.
     MicroTime,
     /// Kafka's logical types, which have milliseconds.
     Connect,
 }
 
-/// How microseconds become a value.
+/// Target unit for a value in microseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Unit {
     Millis32,
@@ -39,7 +39,7 @@ fn of_kafka(type_: Type, name: &str) -> SchemaBuilder {
     SchemaBuilder::new(type_).name(name).version(1)
 }
 
-/// `digits` are those that the column has after the seconds.
+/// `digits` is the column's fractional seconds precision.
 impl TimeMode {
     pub(crate) fn date(self) -> SchemaBuilder {
         match self {
@@ -67,7 +67,7 @@ impl TimeMode {
     }
 }
 
-/// Days since 1970, in any year. None for a month or day of 0.
+/// Returns days since the Unix epoch for any year, or `None` for a zero month or day.
 pub(crate) fn days(year: i64, month: i64, day: i64) -> Option<i64> {
     const BEFORE_MONTH: [i64; 12] = [0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334];
     let before = BEFORE_MONTH.get(usize::try_from(month - 1).ok()?).filter(|_| day > 0)?;

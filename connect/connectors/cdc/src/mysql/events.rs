@@ -119,7 +119,8 @@ fn query(mut input: Cursor, extra: usize) -> Option<Event> {
     })
 }
 
-/// Each of a statement's variables begins with its code. Only the flags (0) come before the mode (1).
+/// Each of a statement's variables begins with its code. Only the flags (0) come before the mode
+/// (1).
 fn sql_mode(mut variables: Cursor) -> Option<u64> {
     if variables.0.first() == Some(&0) {
         variables.skip(5)?;

@@ -1,4 +1,5 @@
-//! Any bytes as an event, a statement, a JSON document, and the description of a table with a row behind it.
+//! Any bytes as an event, a statement, a JSON document, and the description of a table with a row
+//! behind it.
 
 use std::collections::HashMap;
 

@@ -68,7 +68,8 @@ impl Writer {
         }
     }
 
-    /// The count, the size, where each key is, and each value or where it is. These numbers have `width` bytes.
+    /// The count, the size, where each key is, and each value or where it is. These numbers have
+    /// `width` bytes.
     fn container(
         &mut self,
         is_object: bool,

@@ -1,8 +1,11 @@
-//! MySQL and MariaDB: the binary log in row format. Its events describe their tables, so no history of schemas is kept.
+//! MySQL and MariaDB: the binary log in row format. Its events describe their tables, so no history
+//! of schemas is kept.
 //!
 //! * `session`, `unlogged`: a connection, and what the server has to be set to.
-//! * `start`, `xa`: the place in the log that belongs to a snapshot; `snapshot`, `catalog`: its rows and their columns.
-//! * `binlog`: the stream of events; `events`, `statement`, `table_map`, `cells`, `jsonb`: what is in them.
+//! * `start`, `xa`: the place in the log that belongs to a snapshot; `snapshot`, `catalog`: its
+//!   rows and their columns.
+//! * `binlog`: the stream of events; `events`, `statement`, `table_map`, `cells`, `jsonb`: what is
+//!   in them.
 //! * `field`, `charset`: types and values, for both; `versioned`: tables that are refused.
 
 mod binlog;

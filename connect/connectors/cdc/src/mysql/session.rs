@@ -16,7 +16,8 @@ const KEEPALIVE: Duration = Duration::from_secs(30);
 /// An event has a row twice, so it may be larger than what the server takes from clients.
 const MAX_PACKET: usize = 1 << 30;
 
-/// Values come as the log has them; the server waits a day for a paused task; a snapshot has no limit on its time.
+/// Values come as the log has them; the server waits a day for a paused task; a snapshot has no
+/// limit on its time.
 const SETUP: [&str; 2] = [
     "SET NAMES utf8mb4, character_set_results = NULL, time_zone = '+00:00', sql_mode = '', sql_select_limit = 18446744073709551615, \
      net_write_timeout = 86400 /*!80000 , max_execution_time = 0 */ /*M! , max_statement_time = 0 */",
@@ -42,7 +43,8 @@ pub(super) struct Session {
 impl From<Error> for Failure {
     fn from(error: Error) -> Failure {
         match error {
-            // The log cannot be read from there. The code is also for a replica that another one has replaced.
+            // The log cannot be read from there. The code is also for a replica that another one
+            // has replaced.
             Error::Server(server)
                 if server.code == 1236 && !server.message.contains("same server_") =>
             {

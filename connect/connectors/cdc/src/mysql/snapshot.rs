@@ -18,7 +18,8 @@ pub(super) async fn read(
     session: &mut Session,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    // If a row were delivered before, a second attempt might begin later in the log, behind its delete.
+    // If a row were delivered before, a second attempt might begin later in the log, behind its
+    // delete.
     output.store_position().await?;
     let (file, _, pos) = super::place(output);
     let details = super::source_details(0, Value::Null, (&file, pos), Value::Null);

@@ -16,7 +16,8 @@ const BEGIN: &str = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY";
 const ATTEMPTS: usize = 200;
 const PAUSE: Duration = Duration::from_millis(5);
 
-/// Gives a connector without a position its first one, and begins the transaction of a snapshot that is due.
+/// Gives a connector without a position its first one, and begins the transaction of a snapshot
+/// that is due.
 pub(super) async fn prepare(
     settings: &Settings,
     options: &Options,
@@ -76,7 +77,8 @@ pub(super) async fn end_of_log(session: &mut Session) -> Result<Place, Failure> 
     place(session, status.map(|[file, pos, ..]| [file, pos]))
 }
 
-/// The snapshot has all committed transactions before the place. It has no other, unless a MySQL server never pauses between its commits.
+/// The snapshot has all committed transactions before the place. It has no other, unless a MySQL
+/// server never pauses between its commits.
 async fn begin_snapshot(session: &mut Session) -> Result<Place, Failure> {
     if session.is_mariadb() {
         session.run(BEGIN).await?;
@@ -103,7 +105,8 @@ async fn begin_snapshot(session: &mut Session) -> Result<Place, Failure> {
     Ok(before)
 }
 
-/// A transaction is in the log before it is visible. Between the two it owns its GTID, or counts as an anonymous one.
+/// A transaction is in the log before it is visible. Between the two it owns its GTID, or counts as
+/// an anonymous one.
 async fn is_committing(session: &mut Session) -> Result<bool, Failure> {
     let owned = session.rows("SELECT @@global.gtid_owned").await?;
     let anonymous =

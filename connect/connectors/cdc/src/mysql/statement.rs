@@ -58,7 +58,8 @@ pub(super) fn read(sql: &str, database: &str, sql_mode: u64) -> Statement {
     }
 }
 
-/// FNV-1a, because offsets have the result. The server writes an id in one form, whatever the client wrote.
+/// FNV-1a, because offsets have the result. The server writes an id in one form, whatever the
+/// client wrote.
 fn hash(id: &str) -> u64 {
     let add = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
     id.trim().bytes().fold(0xcbf2_9ce4_8422_2325, add)

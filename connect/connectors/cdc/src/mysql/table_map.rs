@@ -1,4 +1,5 @@
-//! The event that describes a table before its rows. With `binlog_row_metadata=FULL` it has names, signs, character sets and the key.
+//! The event that describes a table before its rows. With `binlog_row_metadata=FULL` it has names,
+//! signs, character sets and the key.
 
 mod part;
 #[cfg(test)]

@@ -1,4 +1,5 @@
-//! Settings with which a server leaves changes out of its log. Only a restart changes them, so each connection checks them.
+//! Settings with which a server leaves changes out of its log. Only a restart changes them, so each
+//! connection checks them.
 
 use super::session::Session;
 use super::{catalog, start};

@@ -1,4 +1,5 @@
-//! MariaDB's tables `WITH SYSTEM VERSIONING` are refused. The log has their history as rows with other keys, and a delete as an update.
+//! MariaDB's tables `WITH SYSTEM VERSIONING` are refused. The log has their history as rows with
+//! other keys, and a delete as an update.
 
 use super::catalog;
 use super::field::{Description, Field, Kind};
@@ -7,7 +8,8 @@ use crate::error::Failure;
 use crate::selection::TableName;
 use crate::settings::Settings;
 
-/// The column that ends a row's period, unless the table declares one. The catalog does not list it.
+/// The column that ends a row's period, unless the table declares one. The catalog does not list
+/// it.
 const HIDDEN_END: &str = "row_end";
 
 fn refusal(name: &TableName) -> Failure {
@@ -28,7 +30,8 @@ pub(super) async fn check_all(settings: &Settings, session: &mut Session) -> Res
     Ok(())
 }
 
-/// The log does not mark such a table. But it has two columns for the period, and one of them is added to its key.
+/// The log does not mark such a table. But it has two columns for the period, and one of them is
+/// added to its key.
 pub(super) async fn check_logged(settings: &Settings, table: &Description) -> Result<(), Failure> {
     let may_be_bound = |field: &&Field| {
         matches!(field.kind, Kind::Timestamp(6) | Kind::Integer { bytes: 8, is_unsigned: true })

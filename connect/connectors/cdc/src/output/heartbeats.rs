@@ -13,7 +13,8 @@ use crate::settings::Settings;
 const MAX_SILENCE: Duration = Duration::from_secs(10);
 
 impl Output {
-    /// Unless the configuration asks for heartbeats, the record is empty, and the worker only stores its offset.
+    /// Unless the configuration asks for heartbeats, the record is empty, and the worker only
+    /// stores its offset.
     pub(crate) fn heartbeat(&mut self) -> Result<(), Failure> {
         self.last_heartbeat = Instant::now();
         let settings = &self.shared.settings;

@@ -108,7 +108,8 @@ pub(super) async fn details(
     Ok(details)
 }
 
-/// One that is generated, or not in the publication's list of columns. Through JSON, because not each release has such lists.
+/// One that is generated, or not in the publication's list of columns. Through JSON, because not
+/// each release has such lists.
 async fn unsent_key_column(
     session: &mut Connection,
     relation: &Relation,
@@ -130,7 +131,8 @@ async fn unsent_key_column(
 /// A column's name, its number from 1 on, and its type.
 type Column = (String, usize, u32);
 
-/// What the log calls a column that has been renamed since. Its place shows that, unless a column before it was dropped.
+/// What the log calls a column that has been renamed since. Its place shows that, unless a column
+/// before it was dropped.
 fn earlier_name(
     relation: &Relation,
     all: &[Column],

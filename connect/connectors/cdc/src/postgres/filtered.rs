@@ -1,4 +1,5 @@
-//! A publication that has to have the captured tables. The server sends no change from before a table was added, so the table gets a snapshot.
+//! A publication that has to have the captured tables. The server sends no change from before a
+//! table was added, so the table gets a snapshot.
 
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
@@ -73,7 +74,8 @@ impl Published {
         Ok(tables.iter().any(|table| !self.ids.contains(&table.id)))
     }
 
-    /// Before a snapshot. What an open transaction wrote before its table was added would be neither in the snapshot nor sent.
+    /// Before a snapshot. What an open transaction wrote before its table was added would be
+    /// neither in the snapshot nor sent.
     pub(super) async fn wait_for_writers(
         &self,
         options: &Options,
@@ -86,7 +88,8 @@ impl Published {
             Some(ids) => ids.iter().map(u32::to_string).collect(),
             None => self.ids.iter().map(u32::to_string).collect(),
         };
-        // A transaction loses its number when it is prepared, so all prepared ones are waited for, under the empty one.
+        // A transaction loses its number when it is prepared, so all prepared ones are waited for,
+        // under the empty one.
         let sql = format!(
             "SELECT DISTINCT CASE WHEN pid IS NOT NULL THEN virtualtransaction END FROM pg_locks
              WHERE mode = 'RowExclusiveLock' AND database = (SELECT oid FROM pg_database WHERE datname = current_database())

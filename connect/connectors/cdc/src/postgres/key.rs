@@ -1,5 +1,5 @@
-//! The key of a table. The log has at most the set of its columns, and the catalog may have changed since. So the key that a table's records
-//! last had is stored as an offset.
+//! The key of a table. The log has at most the set of its columns, and the catalog may have changed
+//! since. So the key that a table's records last had is stored as an offset.
 
 #[cfg(test)]
 mod tests;
@@ -21,7 +21,8 @@ pub(crate) fn read(offset: &OffsetMap) -> Option<Stored> {
     serde_json::from_str(offset.get(KEY)?.as_str()?).ok()
 }
 
-/// Adds the key's columns to `details` if the table no longer has them, so that the key keeps its schema.
+/// Adds the key's columns to `details` if the table no longer has them, so that the key keeps its
+/// schema.
 pub(super) fn choose_and_store(
     relation: &Relation,
     details: &mut Details,

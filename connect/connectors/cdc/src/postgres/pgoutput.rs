@@ -1,4 +1,5 @@
-//! The messages of `pgoutput`, version 1. In it, the server sends each transaction whole, after its commit.
+//! The messages of `pgoutput`, version 1. In it, the server sends each transaction whole, after its
+//! commit.
 
 use bytes::Bytes;
 
@@ -48,7 +49,8 @@ pub(super) enum Message {
     },
     /// Comes before a table's first change, and after the table has changed.
     Relation(Relation),
-    /// An insert has a new row, a delete an old one, and an update both. Its old one is empty where the server does not send it.
+    /// An insert has a new row, a delete an old one, and an update both. Its old one is empty where
+    /// the server does not send it.
     Row {
         relation: u32,
         old: Option<Vec<Datum>>,

@@ -53,7 +53,8 @@ pub(super) async fn published(
     captured(settings, session, sql).await
 }
 
-/// The captured tables of the database: with `via_root` the partitioned ones, else their partitions.
+/// The captured tables of the database: with `via_root` the partitioned ones, else their
+/// partitions.
 pub(super) async fn all(
     settings: &Settings,
     via_root: bool,
@@ -94,8 +95,8 @@ async fn captured(
     Ok(tables)
 }
 
-/// Comes before the slot is made, because the server looks the publication up as it was at each change.
-/// True if the connector has to add tables to it.
+/// Comes before the slot is made, because the server looks the publication up as it was at each
+/// change. True if the connector has to add tables to it.
 pub(super) async fn ensure(
     settings: &Settings,
     options: &Options,
@@ -129,8 +130,9 @@ pub(super) async fn ensure(
     Ok(is_filtered)
 }
 
-/// Sets an option to the value that it has. After a transaction that was open while its table was added, older servers go on taking the table
-/// for one that is not published, until the publication changes again.
+/// Sets an option to the value that it has. After a transaction that was open while its table was
+/// added, older servers go on taking the table for one that is not published, until the publication
+/// changes again.
 pub(super) async fn touch(options: &Options, session: &mut Connection) -> Result<(), Failure> {
     let sql = format!(
         "SELECT format('ALTER PUBLICATION %I SET (publish = %L)', pubname, concat_ws(',', CASE WHEN pubinsert THEN 'insert' END,

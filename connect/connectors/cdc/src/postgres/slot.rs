@@ -16,8 +16,8 @@ struct Slot {
 #[derive(Debug)]
 pub(super) struct Start {
     pub(super) lsn: u64,
-    /// Of a new slot: the name of the snapshot that has exactly the transactions before `lsn`. It lasts until the replicating
-    /// connection gets its next command.
+    /// Of a new slot: the name of the snapshot that has exactly the transactions before `lsn`. It
+    /// lasts until the replicating connection gets its next command.
     pub(super) snapshot: Option<String>,
 }
 
@@ -61,7 +61,8 @@ async fn find(options: &Options, session: &mut Connection) -> Result<Option<Slot
     }))
 }
 
-/// For a connector without an offset. A slot that exists is kept: an earlier attempt may have delivered rows that were deleted since.
+/// For a connector without an offset. A slot that exists is kept: an earlier attempt may have
+/// delivered rows that were deleted since.
 pub(super) async fn find_or_create(
     options: &Options,
     session: &mut Connection,
@@ -90,7 +91,8 @@ pub(super) async fn find_or_create(
     Ok(Start { lsn: read_lsn(&lsn)?, snapshot: Some(snapshot) })
 }
 
-/// Checks that the slot has all changes from `lsn` on: the server would pass over missing ones in silence. Gives what is confirmed.
+/// Checks that the slot has all changes from `lsn` on: the server would pass over missing ones in
+/// silence. Gives what is confirmed.
 pub(super) async fn check(
     options: &Options,
     session: &mut Connection,

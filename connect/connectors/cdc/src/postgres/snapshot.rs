@@ -1,4 +1,5 @@
-//! Reads the tables in one transaction. Its locks keep out `ALTER TABLE` and `TRUNCATE`, and no change of rows.
+//! Reads the tables in one transaction. Its locks keep out `ALTER TABLE` and `TRUNCATE`, and no
+//! change of rows.
 
 use connect_api::Value;
 use postgres_protocol::escape::{escape_identifier, escape_literal};
@@ -13,7 +14,8 @@ use crate::settings::{Settings, SnapshotMode};
 use crate::snapshot::Snapshot;
 use crate::table::Table;
 
-/// Without an `exported` snapshot, the rows are newer than the position, and the log repeats what has changed between the two.
+/// Without an `exported` snapshot, the rows are newer than the position, and the log repeats what
+/// has changed between the two.
 pub(super) async fn read(
     settings: &Settings,
     options: &Options,

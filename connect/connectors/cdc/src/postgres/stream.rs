@@ -20,7 +20,8 @@ use crate::settings::Settings;
 /// A server that has been silent for so long is asked for an answer.
 const PING: Duration = Duration::from_secs(10);
 
-/// The server writes each row by itself. After a read of less than this, the next one waits for [`LINGER`] and gets many.
+/// The server writes each row by itself. After a read of less than this, the next one waits for
+/// [`LINGER`] and gets many.
 const SMALL_READ: usize = 32 << 10;
 const LINGER: Duration = Duration::from_millis(2);
 
@@ -53,7 +54,8 @@ pub(super) async fn read(
     Stream { replication, transactions, received: 0, confirmed }.run(longest_silence, output).await
 }
 
-/// While the server passes over a large transaction, it answers only as often as its own timeout demands.
+/// While the server passes over a large transaction, it answers only as often as its own timeout
+/// demands.
 async fn longest_silence(session: &mut Connection) -> Result<Duration, Failure> {
     let ms =
         session.value("SELECT setting FROM pg_settings WHERE name = 'wal_sender_timeout'").await?;
@@ -123,7 +125,8 @@ impl Stream<'_> {
         } else {
             self.transactions.all_sent_before(lsn, output);
             if body.0.last() == Some(&1) {
-                // A server that shuts down waits until all that it has sent is confirmed or, if the answer confirms nothing, received.
+                // A server that shuts down waits until all that it has sent is confirmed or, if the
+                // answer confirms nothing, received.
                 self.send_status(0, false).await?;
             }
         }

@@ -77,7 +77,8 @@ pub(super) fn time_in_utc(text: &str) -> Option<String> {
     Some(format!("{}Z", civil(read_time(time)?.checked_sub(zone_us)?.rem_euclid(DAY_US))?.time()))
 }
 
-/// The text of the value of an expression such as `7` or `'it''s'::text`; none unless it is a constant.
+/// The text of the value of an expression such as `7` or `'it''s'::text`; none unless it is a
+/// constant.
 pub(super) fn constant(expression: &str) -> Option<String> {
     let Some(quoted) = expression.strip_prefix('\'') else {
         let is_constant =

@@ -1,4 +1,5 @@
-//! Null in a required column. The log may be older than a `NOT NULL`, and some values, such as a decimal `NaN`, have no other form.
+//! Null in a required column. The log may be older than a `NOT NULL`, and some values, such as a
+//! decimal `NaN`, have no other form.
 
 use std::sync::Arc;
 

@@ -47,7 +47,8 @@ struct Unwrap {
     headers: Vec<Added>,
     topic_field: Option<String>,
     replaces_null: bool,
-    /// By the name of an envelope's schema: that schema, and the one of its rows with the added fields.
+    /// By the name of an envelope's schema: that schema, and the one of its rows with the added
+    /// fields.
     schemas: Mutex<HashMap<String, (Schema, Schema)>>,
 }
 

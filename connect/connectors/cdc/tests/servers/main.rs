@@ -1,4 +1,5 @@
-//! Change data capture against PostgreSQL, MariaDB and MySQL, which the tests start. `cargo xtask connectors cdc::` runs them.
+//! Change data capture against PostgreSQL, MariaDB and MySQL, which the tests start.
+//! `cargo xtask connectors cdc::` runs them.
 
 /// Makes a test for each engine of each of these functions.
 macro_rules! on {

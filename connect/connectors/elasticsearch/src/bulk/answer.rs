@@ -44,7 +44,8 @@ pub(crate) enum Outcome {
     /// Nothing was written; a smaller request may fare better later.
     Overloaded(String),
     TooLarge(String),
-    /// The server cannot parse the request, and has written nothing. Only an upsert can be at fault.
+    /// The server cannot parse the request, and has written nothing. Only an upsert can be at
+    /// fault.
     Invalid(String),
 }
 

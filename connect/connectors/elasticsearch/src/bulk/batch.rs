@@ -70,7 +70,8 @@ impl<Body: AsRef<[u8]>> Batch<Body> {
 }
 
 impl Batch {
-    /// The items that `keep` gives back, in their order, but for those without an origin; none if there are none.
+    /// The items that `keep` gives back, in their order, but for those without an origin; none if
+    /// there are none.
     pub(super) fn filter(self, mut keep: impl FnMut(Item) -> Option<Item>) -> Option<Batch> {
         let (mut kept, mut at) = (Batch::<Vec<u8>>::default(), 0);
         for item in self.items {

@@ -1,7 +1,8 @@
-//! Writes whose offset is lower than their document's version, until it is known whether they only came again. It does no I/O.
+//! Writes whose offset is lower than their document's version, until it is known whether they only
+//! came again. It does no I/O.
 //!
-//! If one came again, the record that made the version follows in its partition. So it is lost if the partition ends before that
-//! version, or has no further record of the document up to its end.
+//! If one came again, the record that made the version follows in its partition. So it is lost if
+//! the partition ends before that version, or has no further record of the document up to its end.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -83,7 +84,8 @@ impl Conflicts {
         }
     }
 
-    /// Those that did not come again. The server has answered all writes before the offsets of `answered`.
+    /// Those that did not come again. The server has answered all writes before the offsets of
+    /// `answered`.
     pub(super) fn take_lost(&mut self, answered: &SinkOffsets) -> Vec<Rejected> {
         let mut lost = self.take(|conflict| {
             let answered = answered.get(&conflict.origin.partition);
@@ -99,8 +101,8 @@ impl Conflicts {
         lost.into_iter().map(rejected).collect()
     }
 
-    /// Records for which there was no room hold their offsets back until no conflict waits. If one of those stops the task, they are
-    /// likely to be lost too, and must come again.
+    /// Records for which there was no room hold their offsets back until no conflict waits. If one
+    /// of those stops the task, they are likely to be lost too, and must come again.
     pub(crate) fn hold_back_unchecked(&mut self, offsets: &mut SinkOffsets) {
         if self.held.is_empty() {
             self.unchecked.clear();

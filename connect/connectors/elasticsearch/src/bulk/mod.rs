@@ -1,4 +1,5 @@
-//! Writes on their way to the servers: spread over lanes by their documents, with one request of each lane in flight.
+//! Writes on their way to the servers: spread over lanes by their documents, with one request of
+//! each lane in flight.
 
 mod answer;
 mod batch;

@@ -1,4 +1,5 @@
-//! Conflicts in a data stream, or of versions from a header: if the server has the very document, the record only came again.
+//! Conflicts in a data stream, or of versions from a header: if the server has the very document,
+//! the record only came again.
 
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
@@ -42,7 +43,8 @@ impl From<Json> for Text {
     }
 }
 
-/// Sends a request. A write that only came again counts as written; if the server does not show its document, it stays a conflict.
+/// Sends a request. A write that only came again counts as written; if the server does not show its
+/// document, it stays a conflict.
 pub(super) async fn send(servers: &Servers, request: Request) -> Outcome {
     let (body, records) = (request.body.clone(), request.records);
     let answer = servers.bulk(request).await;

@@ -10,7 +10,8 @@ use crate::rejected::Kind;
 
 /// Gives those writes and the first reason.
 ///
-/// The server may put off one write of a document and take the next. Then both are sent again, so that the later one comes last.
+/// The server may put off one write of a document and take the next. Then both are sent again, so
+/// that the later one comes last.
 pub(super) fn sort_out(
     batch: Batch,
     answers: Vec<ItemAnswer>,

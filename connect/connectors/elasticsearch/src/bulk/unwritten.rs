@@ -21,7 +21,8 @@ impl Unwritten {
         self.rejected.push(Rejected { origin, kind, why });
     }
 
-    /// Rejects the conflicts that are no repeats. The server has answered all writes before these offsets.
+    /// Rejects the conflicts that are no repeats. The server has answered all writes before these
+    /// offsets.
     pub(crate) fn reject_lost(&mut self, answered: &SinkOffsets) {
         self.rejected.extend(self.conflicts.take_lost(answered));
     }

@@ -1,5 +1,5 @@
-//! What follows from the answer to one write. Its status decides; an error's type only separates a fault of the index from one of the
-//! document.
+//! What follows from the answer to one write. Its status decides; an error's type only separates a
+//! fault of the index from one of the document.
 
 use std::fmt;
 

@@ -1,4 +1,5 @@
-//! Requests to the servers. They follow no redirect and use no proxy, so credentials go to the configured URLs only.
+//! Requests to the servers. They follow no redirect and use no proxy, so credentials go to the
+//! configured URLs only.
 
 mod exchange;
 
@@ -17,7 +18,8 @@ use crate::bulk::{Answer, Request};
 use crate::keys::URL;
 use crate::settings::Connection;
 
-/// The longest answer that is read. That to a bulk request may be longer by what it quotes of each document.
+/// The longest answer that is read. That to a bulk request may be longer by what it quotes of each
+/// document.
 const MAX_ANSWER_BYTES: usize = 16 << 20;
 const ANSWER_BYTES_PER_RECORD: usize = 2048;
 /// Leaves out all that is not read.

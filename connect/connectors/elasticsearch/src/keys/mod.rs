@@ -1,6 +1,8 @@
-//! The configuration keys: those that Confluent's and Aiven's connectors have in `common`, and each one's own.
+//! The configuration keys: those that Confluent's and Aiven's connectors have in `common`, and each
+//! one's own.
 //!
-//! The text of a key says where it departs from the original: after `Differs:`, or beginning with `Missing:`.
+//! The text of a key says where it departs from the original: after `Differs:`, or beginning with
+//! `Missing:`.
 
 pub(crate) mod aiven;
 mod common;

@@ -73,7 +73,8 @@ fn index_name(topic: &str, vendor: Vendor) -> String {
     }
 }
 
-/// The servers' rules. In a path, a name such as `*`, `a,b` or `_all` would stand for other indexes.
+/// The servers' rules. In a path, a name such as `*`, `a,b` or `_all` would stand for other
+/// indexes.
 pub(super) fn check(name: &str) -> Result<(), String> {
     let is_wrong = matches!(name, "" | "." | "..")
         || name.len() > MAX_NAME_BYTES

@@ -28,7 +28,8 @@ impl Hdfs {
         .await
     }
 
-    /// Has the NameNode close a file that its writer has left open. Returns whether it is closed by now, or missing.
+    /// Has the NameNode close a file that its writer has left open. Returns whether it is closed by
+    /// now, or missing.
     pub(crate) async fn close_by_force(&self, path: &str) -> Result<bool, Failure> {
         self.call(("close", path), NAME_DEADLINE, |client, path| async move {
             Ok(found(client.recover_lease(&path).await)?.unwrap_or(true))

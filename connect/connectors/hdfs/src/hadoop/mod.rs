@@ -1,6 +1,7 @@
 //! The calls to HDFS, each with a deadline.
 //!
-//! * `session`: the client and its thread. `names`: listing and renaming. `files`: reading and writing.
+//! * `session`: the client and its thread. `names`: listing and renaming. `files`: reading and
+//!   writing.
 
 mod files;
 mod names;

@@ -101,7 +101,8 @@ impl Hdfs {
         Ok(())
     }
 
-    /// Visits each name in a folder, and says whether it is a folder itself. It holds one page of names at a time.
+    /// Visits each name in a folder, and says whether it is a folder itself. It holds one page of
+    /// names at a time.
     async fn list(
         &self,
         folder: &str,

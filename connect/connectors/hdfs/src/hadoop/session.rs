@@ -1,6 +1,7 @@
 //! [`Session`]: a client with a thread of its own.
 //!
-//! The client library blocks while it asks a KDC, and its background tasks keep their connections for ever. Ending its runtime ends them.
+//! The client library blocks while it asks a KDC, and its background tasks keep their connections
+//! for ever. Ending its runtime ends them.
 
 use std::sync::Arc;
 

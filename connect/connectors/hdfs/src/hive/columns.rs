@@ -49,7 +49,8 @@ impl Columns {
         Some(Columns { list: list.iter().map(|[name, type_]| column(name, type_)).collect(), avro })
     }
 
-    /// The `storage` of a table or partition with these columns too. None is removed or moved, and all else stays as it is.
+    /// The `storage` of a table or partition with these columns too. None is removed or moved, and
+    /// all else stays as it is.
     pub(super) fn added_to(&self, storage: Struct, partition_columns: &[String]) -> Struct {
         let mut all = storage.children(COLUMNS);
         for new in &self.list {
@@ -65,7 +66,8 @@ impl Columns {
         storage.with(COLUMNS, all)
     }
 
-    /// Says which field a table with these columns would not read from a file that has the columns `file`.
+    /// Says which field a table with these columns would not read from a file that has the columns
+    /// `file`.
     pub(super) fn conflict(&self, file: &Columns) -> Option<String> {
         let by_type = file.list.iter().find_map(|field| {
             let (name, type_) = (field.text(NAME), field.text(TYPE));

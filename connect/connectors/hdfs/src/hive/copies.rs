@@ -1,8 +1,9 @@
 //! [`Copies`]: a table's columns, kept in HDFS.
 //!
-//! The metastore replaces a table as a whole, so a task may overwrite a column that another has just added. Each task therefore sees
-//! to it that the columns it relies on are copied, and then reads the table again. Each task that has changed the table reads the copies
-//! afterwards. So one of the two notices.
+//! The metastore replaces a table as a whole, so a task may overwrite a column that another has
+//! just added. Each task therefore sees to it that the columns it relies on are copied, and then
+//! reads the table again. Each task that has changed the table reads the copies afterwards. So one
+//! of the two notices.
 
 use super::columns::Columns;
 use crate::error::Failure;

@@ -1,10 +1,12 @@
 //! External tables and their partitions in Hive's metastore.
 //!
-//! They are made before the files that need them are committed. So a kill leaves at worst a partition without files, and recovery has
-//! nothing to do.
+//! They are made before the files that need them are committed. So a kill leaves at worst a
+//! partition without files, and recovery has nothing to do.
 //!
-//! * `update`: the steps for one table. `copies`: how tasks keep from overwriting each other's columns.
-//! * `table`, `partition`, `evolution`, `columns`, `types`, `avro`, `field_names`: what a table has to be.
+//! * `update`: the steps for one table. `copies`: how tasks keep from overwriting each other's
+//!   columns.
+//! * `table`, `partition`, `evolution`, `columns`, `types`, `avro`, `field_names`: what a table has
+//!   to be.
 //! * `metastore`: the calls. `thrift`: their bytes.
 
 mod avro;

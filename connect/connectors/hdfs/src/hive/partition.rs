@@ -13,7 +13,8 @@ pub(super) const TABLE: i16 = 3;
 const PARTITION_STORAGE: i16 = 6;
 
 impl Table<'_> {
-    /// The partition of `table` for a folder such as `year=2026/month=12`. `None` if the folder has other names.
+    /// The partition of `table` for a folder such as `year=2026/month=12`. `None` if the folder has
+    /// other names.
     pub(super) fn partition(&self, table: &Struct, folder: &str) -> Option<Struct> {
         let parts: Vec<_> =
             folder.split('/').map(|part| part.split_once('=')).collect::<Option<_>>()?;

@@ -16,7 +16,8 @@ pub(crate) struct HiveSettings {
     pub(super) servers: Vec<String>,
     pub(super) database: String,
     table: String,
-    /// The columns that are in the names of the folders. The metastore keeps all names in lower case.
+    /// The columns that are in the names of the folders. The metastore keeps all names in lower
+    /// case.
     pub(super) partition_columns: Vec<String>,
     /// Whether they have the values of the fields of the same names.
     pub(super) is_by_fields: bool,

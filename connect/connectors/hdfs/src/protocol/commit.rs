@@ -32,8 +32,9 @@ impl Ownership {
         self.folders.of(self.token.owner)
     }
 
-    /// Begins to commit temporary files, each given with its place in the topic's folder. They have all records up to `last` that the
-    /// committed files lack. The commit before this one must be done.
+    /// Begins to commit temporary files, each given with its place in the topic's folder. They have
+    /// all records up to `last` that the committed files lack. The commit before this one must be
+    /// done.
     pub(crate) fn commit(&mut self, mut files: Vec<(String, String)>, last: Last) -> Commit {
         self.batches += 1;
         let batch = format!("{}-{}", self.token.owner, self.batches);

@@ -7,16 +7,20 @@
 //!                          OWNER-N/         a batch: finished files, under the paths that they will have in the topic's folder
 //! ```
 //!
-//! A rename fails when its source is gone. So of all who know the token's name, only one can rename it.
+//! A rename fails when its source is gone. So of all who know the token's name, only one can rename
+//! it.
 //!
-//! * [`Commit`] moves files into a batch, renames the token so that it names the batch, and moves the files to their places.
-//! * [`Takeover`] renames the token so that it names a new owner, moves what is left of its batch, and removes what earlier owners left.
-//!   An earlier owner that wakes cannot commit, and nobody waits for a lease.
+//! * [`Commit`] moves files into a batch, renames the token so that it names the batch, and moves
+//!   the files to their places.
+//! * [`Takeover`] renames the token so that it names a new owner, moves what is left of its batch,
+//!   and removes what earlier owners left. An earlier owner that wakes cannot commit, and nobody
+//!   waits for a lease.
 //! * [`Position`] checks that the topic is the one that the files were written from.
 //!
 //! # Invariants
 //! * Any request may be sent again, and may arrive at any later time.
-//! * A batch is committed exactly when a token has named it. It is empty before the next one is committed.
+//! * A batch is committed exactly when a token has named it. It is empty before the next one is
+//!   committed.
 //! * An owner removes only folders of lower epochs, and its own.
 
 mod commit;

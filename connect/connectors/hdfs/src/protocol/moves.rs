@@ -12,7 +12,8 @@ const MAX_REMAKES: u32 = 10;
 #[derive(Clone, Debug)]
 enum Step {
     Make(String),
-    /// A rename that only the owner does. If neither path is there, the partition has another owner.
+    /// A rename that only the owner does. If neither path is there, the partition has another
+    /// owner.
     Own {
         from: String,
         to: String,

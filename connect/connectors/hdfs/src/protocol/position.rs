@@ -1,7 +1,7 @@
 //! [`Position`]: whether the records that come belong behind the committed files.
 //!
-//! A topic that was deleted and created again has other records at the same offsets. So a task begins at the last record of the files
-//! rather than behind it, and compares the two.
+//! A topic that was deleted and created again has other records at the same offsets. So a task
+//! begins at the last record of the files rather than behind it, and compares the two.
 
 use super::token::Last;
 use crate::error::Failure;

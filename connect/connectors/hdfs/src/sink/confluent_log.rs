@@ -1,7 +1,8 @@
 //! Finishes the last commit of Confluent's connector.
 //!
-//! That connector writes the renames of a commit to a log, between `BEGIN` and `END`, and then does them. If it was killed between two,
-//! the highest offset in the names of files is ahead of records that are still in a temporary file.
+//! That connector writes the renames of a commit to a log, between `BEGIN` and `END`, and then does
+//! them. If it was killed between two, the highest offset in the names of files is ahead of records
+//! that are still in a temporary file.
 
 use bytes::{Buf, Bytes};
 
@@ -9,7 +10,8 @@ use crate::address::absolute;
 use crate::error::Failure;
 use crate::hadoop::Hdfs;
 
-/// How much of a log's end is read, until it has the start of a commit. The last is enough for more files than a JVM can have open.
+/// How much of a log's end is read, until it has the start of a commit. The last is enough for more
+/// files than a JVM can have open.
 const READS: [usize; 2] = [1 << 20, 64 << 20];
 /// An entry: its length, that of its key, and then key and value as Hadoop's `Text`.
 const BEGIN: &[u8] = b"\0\0\0\x07\0\0\0\x06\x05BEGIN\0";
@@ -47,7 +49,8 @@ fn last_begin(log: &[u8]) -> Option<usize> {
     log.windows(BEGIN.len()).rposition(|bytes| bytes == BEGIN)
 }
 
-/// The paths of the temporary and final files. `None` if the last commit has no end, so that none of its renames was done.
+/// The paths of the temporary and final files. `None` if the last commit has no end, so that none
+/// of its renames was done.
 pub(crate) fn last_commit(log: &[u8]) -> Option<Vec<(String, String)>> {
     let start = last_begin(log)?;
     let (mut rest, mut renames) = (&log[start + BEGIN.len()..], Vec::new());

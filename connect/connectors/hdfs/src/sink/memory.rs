@@ -10,9 +10,11 @@ pub(super) const BUDGET: usize = 64 << 20;
 /// Less than this is not worth an append.
 const MIN_PIECE: usize = 8 << 10;
 
-/// Has the open files hold at most `goal` bytes, once what they give up is sent. Returns what they hold.
+/// Has the open files hold at most `goal` bytes, once what they give up is sent. Returns what they
+/// hold.
 ///
-/// The largest files give up their bytes and stay open. If that is not enough, the files of the largest partitions end.
+/// The largest files give up their bytes and stay open. If that is not enough, the files of the
+/// largest partitions end.
 pub(super) fn reduce(mut partitions: Vec<&mut Files>, goal: usize) -> Result<usize, Failure> {
     let mut held: usize = partitions.iter().map(|files| files.memory()).sum();
     let mut open: Vec<_> =

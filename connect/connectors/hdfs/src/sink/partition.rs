@@ -65,7 +65,8 @@ impl Partition {
         self.position.unconfirmed().is_none().then(|| held.map_or(put, |first| first.min(put)))
     }
 
-    /// Commits the ended files, which must have been sent. After a passing failure it may be called again.
+    /// Commits the ended files, which must have been sent. After a passing failure it may be called
+    /// again.
     pub(super) async fn commit(
         &mut self,
         settings: &Settings,

@@ -13,7 +13,8 @@ use crate::settings::Settings;
 
 type Opening<'a> = (&'a OpenedPartition, Takeover);
 
-/// It lists a topic's files only if a partition has no token yet, and then once for all such partitions.
+/// It lists a topic's files only if a partition has no token yet, and then once for all such
+/// partitions.
 pub(super) async fn open(
     settings: &Settings,
     hdfs: &Hdfs,

@@ -9,7 +9,8 @@ use super::partition::Partition;
 use super::writer::Writer;
 use crate::error::Failure;
 
-/// How long the files of partitions that are given up may take. The other tasks of the group wait meanwhile.
+/// How long the files of partitions that are given up may take. The other tasks of the group wait
+/// meanwhile.
 const CLOSE_DEADLINE: Duration = Duration::from_secs(20);
 /// After a commit has failed.
 const BACK_OFF: Duration = Duration::from_secs(1);
@@ -23,7 +24,8 @@ pub(super) struct Running {
     retry_at: Option<Instant>,
     /// A `put` has finished such a commit, and the worker does not know yet.
     has_new_offsets: bool,
-    /// Why nothing more may be committed. Only an error of `pre_commit` makes the worker start a task again.
+    /// Why nothing more may be committed. Only an error of `pre_commit` makes the worker start a
+    /// task again.
     halt: Option<Failure>,
 }
 
@@ -110,7 +112,8 @@ impl Running {
         Ok(offsets.iter().filter_map(safe).collect())
     }
 
-    /// Commits the open files if it can: their topic may have been deleted. If the partitions have another owner, it commits nothing.
+    /// Commits the open files if it can: their topic may have been deleted. If the partitions have
+    /// another owner, it commits nothing.
     pub(super) async fn close(&mut self, names: &[TopicPartition]) {
         if self.halt.is_none() {
             let finished = tokio::time::timeout(CLOSE_DEADLINE, self.writer.finish(names)).await;

@@ -5,7 +5,8 @@ use bytes::{Buf, Bytes};
 use crate::error::Failure;
 use crate::hadoop::Hdfs;
 
-/// How often in a row the NameNode may answer while an append still fails. Then the file's DataNodes count as lost.
+/// How often in a row the NameNode may answer while an append still fails. Then the file's
+/// DataNodes count as lost.
 const MAX_REPAIRS: u32 = 30;
 
 #[derive(Debug, Default)]

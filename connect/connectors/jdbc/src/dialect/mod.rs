@@ -1,4 +1,5 @@
-//! All that differs between databases: how SQL is written ([`Dialect`]), and a connection ([`Session`]).
+//! All that differs between databases: how SQL is written ([`Dialect`]), and a connection
+//! ([`Session`]).
 
 mod mysql;
 mod postgres;
@@ -15,7 +16,8 @@ use crate::error::Failure;
 use crate::table::TableName;
 use crate::url::{Product, Url};
 
-/// Begins each query of a source, and the name of its sessions: other sources need not wait for what only reads.
+/// Begins each query of a source, and the name of its sessions: other sources need not wait for
+/// what only reads.
 pub(crate) const READER: &str = "vltava-jdbc-source";
 
 /// Most prepared statements that a session keeps.
@@ -46,11 +48,12 @@ pub(crate) enum Watch {
 
 /// What is going on in a database and may still commit rows, by names that a person can look up.
 ///
-/// Work may pass from `running` to `held` under another name, never back; so `running` is listed first.
+/// Work may pass from `running` to `held` under another name, never back; so `running` is listed
+/// first.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OpenWork {
-    /// PostgreSQL's transactions, MySQL's statements. Where a name is used again and again, it comes with the earliest time at which
-    /// the work that has it now can have begun.
+    /// PostgreSQL's transactions, MySQL's statements. Where a name is used again and again, it
+    /// comes with the earliest time at which the work that has it now can have begun.
     pub(crate) running: BTreeMap<String, Option<Instant>>,
     /// PostgreSQL's prepared transactions, MySQL's transactions that have written.
     pub(crate) held: BTreeSet<String>,
@@ -92,7 +95,8 @@ pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
     /// What makes an `INSERT` an upsert. The names are quoted already.
     fn upsert(&self, keys: &[String], others: &[String]) -> String;
 
-    /// A query for the database, schema and name of each table, and whether it is a `TABLE`, a `VIEW` and so on.
+    /// A query for the database, schema and name of each table, and whether it is a `TABLE`, a
+    /// `VIEW` and so on.
     fn list_tables(&self) -> &'static str;
 
     /// A query for the time: an instant, or the server's wall clock.
@@ -113,7 +117,8 @@ pub(crate) trait Session: Send {
 
     fn query<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> Answer<'a, Rows<'a>>;
 
-    /// The columns that a table or a query in parentheses has now. Those of a query are all nullable: it may have an outer join.
+    /// The columns that a table or a query in parentheses has now. Those of a query are all
+    /// nullable: it may have an outer join.
     fn columns<'a>(&'a mut self, from: &'a str, is_table: bool) -> Answer<'a, Vec<Column>>;
 
     fn open_work(&mut self, watch: Watch) -> Answer<'_, OpenWork>;

@@ -1,5 +1,5 @@
-//! Fits layouts to the tables, which it creates and adds columns to where it may. None of this is within a transaction: MySQL would
-//! commit it.
+//! Fits layouts to the tables, which it creates and adds columns to where it may. None of this is
+//! within a transaction: MySQL would commit it.
 
 use std::sync::Arc;
 
@@ -19,7 +19,8 @@ use crate::table::TableName;
 /// Most layouts that are remembered; the one that was used longest ago makes room.
 const MAX_LAYOUTS: usize = 1024;
 
-/// How a kind of record is written; none when it has nothing to do. An error is the fault of the records, not of the database.
+/// How a kind of record is written; none when it has nothing to do. An error is the fault of the
+/// records, not of the database.
 pub(super) type Fitted = Result<Option<Arc<Layout>>, DataError>;
 
 #[derive(Debug)]
@@ -128,13 +129,15 @@ async fn fit(
             ))));
         };
         field.name.clone_from(&column.name);
-        // The type of an array's items is not known; PostgreSQL takes an instant for both kinds of timestamp.
+        // The type of an array's items is not known; PostgreSQL takes an instant for both kinds of
+        // timestamp.
         field.column_type = if field.is_array { SqlType::Instant } else { column.type_ };
     }
     Ok(layout.check_names().map(|()| Some(Arc::new(layout))))
 }
 
-/// Gives the columns afterwards. When another task makes the same change at the same time, this one may fail and is tried again.
+/// Gives the columns afterwards. When another task makes the same change at the same time, this one
+/// may fail and is tried again.
 async fn change(
     settings: &Settings,
     session: &mut dyn Session,

@@ -5,7 +5,8 @@ use connect_api::{DataError, Schema, SinkRecord, Type, Value, logical};
 use super::settings::Settings;
 use crate::cell::{Cell, SqlType};
 
-/// Decimals of a larger scale lose the zeros at their end: a source gives 127 digits for a `NUMERIC` that declares none.
+/// Decimals of a larger scale lose the zeros at their end: a source gives 127 digits for a
+/// `NUMERIC` that declares none.
 const MAX_KEPT_SCALE: i32 = 30;
 
 /// Where a record has the field.

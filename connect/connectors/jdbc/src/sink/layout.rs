@@ -1,4 +1,5 @@
-//! Which fields of a record are written to which table. It is worked out once for a topic and its schemas.
+//! Which fields of a record are written to which table. It is worked out once for a topic and its
+//! schemas.
 
 use std::collections::HashSet;
 

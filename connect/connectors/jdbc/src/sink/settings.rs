@@ -108,7 +108,8 @@ impl Settings {
         self.database.url.socket_timeout.unwrap_or(TIME_LIMIT)
     }
 
-    /// The table of a topic. As in Confluent's connector, a dot in the topic parts a schema from a name.
+    /// The table of a topic. As in Confluent's connector, a dot in the topic parts a schema from a
+    /// name.
     pub(super) fn table(&self, topic: &str) -> Result<TableName, DataError> {
         let name = self.table_format.replace("${topic}", topic);
         match TableName::parse_list(&name).as_deref() {

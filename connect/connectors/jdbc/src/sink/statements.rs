@@ -1,4 +1,5 @@
-//! Changes become statements that have the same effect as one statement for each change, in their order.
+//! Changes become statements that have the same effect as one statement for each change, in their
+//! order.
 
 use std::collections::HashSet;
 use std::sync::Arc;

@@ -16,7 +16,8 @@ use super::settings::Settings;
 use super::writer::{Halt, Job, Writer};
 use crate::error::Failure;
 
-/// Longest wait within one `put`: between two of them the worker can stop the task, and attends to its group.
+/// Longest wait within one `put`: between two of them the worker can stop the task, and attends to
+/// its group.
 const MAX_WAIT: Duration = Duration::from_secs(3);
 
 #[derive(Default)]
@@ -49,7 +50,8 @@ impl Running {
         // Taken out, so that a `put` that fails or is dropped leaves no open transaction behind.
         let mut writer = match self.writer.take() {
             Some(writer) => writer,
-            // An outage uses up no retries: the task has to go on by itself when the database is back.
+            // An outage uses up no retries: the task has to go on by itself when the database is
+            // back.
             None => Writer::new(
                 self.settings
                     .database

@@ -28,7 +28,8 @@ pub(super) struct Writer {
 pub(super) struct Job<'a> {
     pub(super) settings: &'a Settings,
     pub(super) errant: &'a dyn ErrantRecordReporter,
-    /// The offset after the records that are committed or reported, so that another try does not write them again.
+    /// The offset after the records that are committed or reported, so that another try does not
+    /// write them again.
     pub(super) done: &'a mut SinkOffsets,
 }
 
@@ -69,7 +70,8 @@ impl Writer {
                 .and_then(|layout| Ok(Change { row: layout.row(job.settings, record)?, layout }));
             let unfit = change.map(|change| changes.push(change)).err();
             batch.extend(unfit.is_none().then_some(record));
-            // Records are finished in their order, so what came before an unfit one is written first.
+            // Records are finished in their order, so what came before an unfit one is written
+            // first.
             if unfit.is_some() || batch.len() >= job.settings.batch_rows {
                 self.commit(job, &batch, &changes).await?;
                 batch.clear();
@@ -82,8 +84,9 @@ impl Writer {
         self.commit(job, &batch, &changes).await
     }
 
-    /// Commits all in one transaction. When a row is refused, it halves the transaction until that row is alone, and doubles it
-    /// again afterwards. Savepoints would not do: a deferred constraint refuses only the commit.
+    /// Commits all in one transaction. When a row is refused, it halves the transaction until that
+    /// row is alone, and doubles it again afterwards. Savepoints would not do: a deferred
+    /// constraint refuses only the commit.
     async fn commit(
         &mut self,
         job: &mut Job<'_>,

@@ -1,7 +1,8 @@
 //! Rows become batches of records, each record with an offset from which it is safe to go on.
 //!
-//! Several rows may share a position, such as a timestamp. Only the last of them carries it; the others carry the position before, so
-//! that all of them are read again after a kill between them. Which is the last shows only with the next row, so one row is held back.
+//! Several rows may share a position, such as a timestamp. Only the last of them carries it; the
+//! others carry the position before, so that all of them are read again after a kill between them.
+//! Which is the last shows only with the next row, so one row is held back.
 
 use connect_api::SchemaAndValue;
 

@@ -138,7 +138,8 @@ impl Progress {
     }
 }
 
-/// A time below which no statement that begins from `now` on puts a timestamp. It is a whole second, because a column may round.
+/// A time below which no statement that begins from `now` on puts a timestamp. It is a whole
+/// second, because a column may round.
 fn past(settings: &Settings, now: Cell, type_: SqlType) -> Result<Cell, Failure> {
     let zone = &settings.database.zone;
     let earlier =

@@ -1,9 +1,11 @@
 //! Up to where a table may be read without passing a row that commits later.
 //!
-//! Numbers and timestamps are taken in order, but committed in any order. So a reader first observes a *bound*, the highest value that
-//! it sees, and then lists the work that is open. Whoever took a lower value took it before the bound was observed, and so either has
-//! ended or is on that list. When all of that work has ended, no row up to the bound can appear any more. Work that begins later takes
-//! higher values and is not waited for, so a database that is never quiet is read all the same.
+//! Numbers and timestamps are taken in order, but committed in any order. So a reader first
+//! observes a *bound*, the highest value that it sees, and then lists the work that is open.
+//! Whoever took a lower value took it before the bound was observed, and so either has ended or is
+//! on that list. When all of that work has ended, no row up to the bound can appear any more. Work
+//! that begins later takes higher values and is not waited for, so a database that is never quiet
+//! is read all the same.
 
 use std::collections::BTreeSet;
 use std::time::Instant;
@@ -108,7 +110,8 @@ mod tests {
     proptest! {
         #![proptest_config(crate::seeded())]
 
-        /// Writers take the numbers 0, 1, 2 … and move on at any time, also between the reader's two lists.
+        /// Writers take the numbers 0, 1, 2 … and move on at any time, also between the reader's
+        /// two lists.
         #[test]
         fn nothing_below_a_clear_bound_is_open(steps in prop::collection::vec((0..6u8, 0..4usize), 0..200)) {
             let mut writers: Vec<Writer> = Vec::new();

@@ -37,7 +37,8 @@ pub(super) struct Link {
 }
 
 impl Link {
-    /// The first connection. When it cannot be made the task ends, which shows a wrong URL or password, and the worker starts it again.
+    /// The first connection. When it cannot be made the task ends, which shows a wrong URL or
+    /// password, and the worker starts it again.
     pub(super) async fn open(
         database: &Database,
         note: watch::Sender<Option<String>>,

@@ -5,7 +5,8 @@
 //! task:      reader ──for each feed──▶ find a bound ▶ wait for open work (horizon) ▶ read up to the bound ──batches──▶ poll
 //! ```
 //!
-//! A *feed* is one table or the query, with its position. A *plan* is its SQL and schema for the columns that it has now.
+//! A *feed* is one table or the query, with its position. A *plan* is its SQL and schema for the
+//! columns that it has now.
 
 mod batch;
 mod cursor;
@@ -75,7 +76,8 @@ impl Connector for JdbcSourceConnector {
     fn task_configs(&self, config: &Config, max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
         let tables = self.monitor.as_ref().map(Monitor::tables).unwrap_or_default();
         selection::check_topics(&tables)?;
-        // Without tables there is one task all the same: its status says what the connector waits for.
+        // Without tables there is one task all the same: its status says what the connector waits
+        // for.
         let tasks = tables.len().min(max_tasks as usize).max(1);
         let task_config = |task: usize| {
             let share: Vec<TableName> = tables.iter().skip(task).step_by(tasks).cloned().collect();

@@ -26,7 +26,8 @@ pub(super) struct Monitor {
 }
 
 impl Monitor {
-    /// Fails without a first list, so that running tasks are not replaced by one without tables. The worker then tries again.
+    /// Fails without a first list, so that running tasks are not replaced by one without tables.
+    /// The worker then tries again.
     pub(super) fn start(
         settings: Settings,
         context: ConnectorContext,

@@ -57,7 +57,8 @@ impl<'a> Plan<'a> {
         self.cursor.timestamps.first().map(|at| self.columns[*at].type_)
     }
 
-    /// Asks for the highest timestamp, or else number, after `position` and below `limit`; none in mode `bulk`.
+    /// Asks for the highest timestamp, or else number, after `position` and below `limit`; none in
+    /// mode `bulk`.
     pub(super) fn highest(&self, position: &Position, limit: Option<Cell>) -> Option<Query> {
         let first = self.cursor.timestamps.first().or(self.cursor.number.as_ref())?;
         let highest = format!("MAX({})", self.order().first()?);
@@ -123,7 +124,8 @@ impl<'a> Plan<'a> {
         Query { sql, parameters }
     }
 
-    /// With the table's alias: a bare name in `ORDER BY` would mean the column of the result, which may be text.
+    /// With the table's alias: a bare name in `ORDER BY` would mean the column of the result, which
+    /// may be text.
     fn column(&self, at: usize) -> String {
         format!("t.{}", self.settings.database.dialect.quote(&self.columns[at].name))
     }
@@ -144,7 +146,8 @@ impl<'a> Plan<'a> {
         self.timestamp().into_iter().chain(self.cursor.number.map(|at| self.column(at))).collect()
     }
 
-    /// Refuses a number that no offset can hold: a position without it would be before the first row.
+    /// Refuses a number that no offset can hold: a position without it would be before the first
+    /// row.
     pub(super) fn position(&self, row: &[Cell]) -> Result<Position, Failure> {
         let position = self.cursor.position(row);
         match self.cursor.number {

@@ -1,4 +1,5 @@
-//! How far a table has been read, and the source partitions and offsets that say so in Confluent's form.
+//! How far a table has been read, and the source partitions and offsets that say so in Confluent's
+//! form.
 
 use connect_api::{ConnectError, OffsetMap, OffsetReader};
 use serde_json::Value as Json;
@@ -12,7 +13,8 @@ const TIMESTAMP_MS: &str = "timestamp";
 /// The whole fraction of the second, of which the milliseconds have a part.
 const NANOS: &str = "timestamp_nanos";
 
-/// All rows up to this one have been read. Without a timestamp and a number, it is before the first.
+/// All rows up to this one have been read. Without a timestamp and a number, it is before the
+/// first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Position {
     /// A wall clock or an instant.

@@ -27,7 +27,8 @@ impl Reader {
     /// Ends only with what makes the task fail.
     pub(super) async fn run(mut self) -> Result<Infallible, ConnectError> {
         loop {
-            // In this order: the open work is listed after the bounds are observed, and before the rows are read.
+            // In this order: the open work is listed after the bounds are observed, and before the
+            // rows are read.
             self.observe().await?;
             self.look().await?;
             // Also here, because reading may take hours.

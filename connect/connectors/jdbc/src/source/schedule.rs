@@ -28,7 +28,8 @@ pub(super) struct Schedule {
     phase: Phase,
     /// The last failure, and how many have come in a row.
     failed: Option<(Failure, usize)>,
-    /// From when on a bound covers all rows that were there at the task's start; none once the search for such a bound has begun.
+    /// From when on a bound covers all rows that were there at the task's start; none once the
+    /// search for such a bound has begun.
     covered_from: Option<Instant>,
 }
 

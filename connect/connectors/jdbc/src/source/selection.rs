@@ -25,7 +25,8 @@ pub(super) struct Selection {
     catalog: Option<Regex>,
     schema: Option<Regex>,
     kinds: Vec<&'static str>,
-    /// MySQL lists the tables of all databases; a table that is not asked for by its database has to be in this one.
+    /// MySQL lists the tables of all databases; a table that is not asked for by its database has
+    /// to be in this one.
     home: Option<String>,
 }
 

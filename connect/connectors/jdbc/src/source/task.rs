@@ -1,4 +1,5 @@
-//! A source task. The reader runs beside it, so that a poll may be dropped at any time and nothing is lost.
+//! A source task. The reader runs beside it, so that a poll may be dropped at any time and nothing
+//! is lost.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -60,7 +61,8 @@ impl SourceTask for JdbcSourceTask {
             }
             let ((out, batches), (noted, note)) =
                 (mpsc::channel(MAX_BATCHES_AHEAD), watch::channel(None));
-            // Not in the reader: after a retriable error of a poll, the worker polls again and does not start the task anew.
+            // Not in the reader: after a retriable error of a poll, the worker polls again and does
+            // not start the task anew.
             let link = Link::open(&settings.database, noted).await?;
             let (reached, is_at_end) = watch::channel(false);
             let queries = Arc::clone(&link.queries);

@@ -67,7 +67,8 @@ impl Url {
         };
         let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
         let (authority, database) = rest.split_once('/').unwrap_or((rest, ""));
-        // These are the rest of a password, or parameters after a wrong separator: they must not be shown as a database's name.
+        // These are the rest of a password, or parameters after a wrong separator: they must not be
+        // shown as a database's name.
         if database.contains(['@', '/', ';', '&', '=']) {
             return Err(UrlError::Escapes);
         }
@@ -92,7 +93,8 @@ impl Url {
     }
 }
 
-/// After a wrong separator the password is part of another value, which the server may quote in an error.
+/// After a wrong separator the password is part of another value, which the server may quote in an
+/// error.
 fn refuse_password_in(value: &str) -> Result<(), UrlError> {
     if value.to_ascii_lowercase().contains("password=") { Err(UrlError::Escapes) } else { Ok(()) }
 }

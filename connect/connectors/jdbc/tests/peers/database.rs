@@ -56,7 +56,8 @@ impl Database {
         )
     }
 
-    /// A configuration with these `key=value` pairs, which have `;` between them, and with short waits.
+    /// A configuration with these `key=value` pairs, which have `;` between them, and with short
+    /// waits.
     pub(crate) fn config(&self, pairs: &str) -> Config {
         let usual = format!(
             "connection.url={}; connection.user={}; connection.backoff.ms=20; poll.interval.ms=20; retry.backoff.ms=20; {pairs}",
@@ -125,7 +126,8 @@ impl Database {
 }
 
 impl Client {
-    /// Runs statements, in which `SERIAL_KEY` and `MOMENT` stand for each database's own words. Gives the rows, with `|` between values.
+    /// Runs statements, in which `SERIAL_KEY` and `MOMENT` stand for each database's own words.
+    /// Gives the rows, with `|` between values.
     pub(crate) async fn run(&mut self, sql: &str) -> Vec<String> {
         let line = |values: Vec<Option<String>>| {
             values

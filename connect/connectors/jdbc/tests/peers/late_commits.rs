@@ -35,7 +35,8 @@ async fn a_long_transaction_is_waited_for(db: Database) {
     }
 }
 
-/// PostgreSQL takes the time at `BEGIN`. MySQL takes it when a statement begins, and this one then waits for a lock.
+/// PostgreSQL takes the time at `BEGIN`. MySQL takes it when a statement begins, and this one then
+/// waits for a lock.
 async fn a_timestamp_that_was_taken_before_any_write_is_waited_for(db: Database) {
     db.run(TABLE).await;
     let (mut slow, mut holder) = (db.client().await, db.client().await);

@@ -1,4 +1,5 @@
-//! The connectors against real servers, which the tests start: Debian's `postgresql-15` and `mariadb-server-core`.
+//! The connectors against real servers, which the tests start: Debian's `postgresql-15` and
+//! `mariadb-server-core`.
 //!
 //! With `MYSQLD` set to the program of a MySQL 8 server, that takes MariaDB's place.
 

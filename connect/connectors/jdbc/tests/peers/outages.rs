@@ -1,4 +1,5 @@
-//! A database that takes no connections or no writes is the fault of no record, and ends nothing for good.
+//! A database that takes no connections or no writes is the fault of no record, and ends nothing
+//! for good.
 
 use std::sync::Arc;
 

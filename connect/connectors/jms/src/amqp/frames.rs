@@ -1,7 +1,9 @@
-//! Takes the messages out of the frames that a broker sends, and leaves a number in the place of each.
+//! Takes the messages out of the frames that a broker sends, and leaves a number in the place of
+//! each.
 //!
-//! The library's decoder has no limit on depth, and trusts the sizes that it reads: one message could end the whole worker. So the
-//! library runs the protocol, and never sees what a producer has written.
+//! The library's decoder has no limit on depth, and trusts the sizes that it reads: one message
+//! could end the whole worker. So the library runs the protocol, and never sees what a producer has
+//! written.
 
 use std::io;
 

@@ -29,7 +29,8 @@ use inbound::{Inbound, Numbered};
 
 /// A broker that is silent for so long is gone. It is asked to send something twice as often.
 const IDLE_TIMEOUT_MS: u32 = 60_000;
-/// More than are ever on their way, so that a sender waits for nothing but credit. Only those that are there take memory.
+/// More than are ever on their way, so that a sender waits for nothing but credit. Only those that
+/// are there take memory.
 const SESSION_FRAMES: usize = 1 << 28;
 
 /// The annotation with the type of a JMS message, and its values.
@@ -44,7 +45,8 @@ const TEXT_MESSAGE: i8 = 5;
 const DESTINATION_KIND: &str = "x-opt-jms-dest";
 const REPLY_TO_KIND: &str = "x-opt-jms-reply-to";
 
-/// It must be dropped before its link: a link that is dropped asks the broker to close it, which deletes a durable subscription.
+/// It must be dropped before its link: a link that is dropped asks the broker to close it, which
+/// deletes a durable subscription.
 pub(crate) struct Connection {
     cut: Cut,
     session: SessionHandle<()>,

@@ -23,7 +23,8 @@ use crate::link;
 use crate::message::{Destination, Outgoing};
 use crate::socket::Dialed;
 
-/// The library misses credit that comes just as it begins to wait for some. After so long it is made to look again.
+/// The library misses credit that comes just as it begins to wait for some. After so long it is
+/// made to look again.
 const CREDIT_WAIT: Duration = Duration::from_secs(1);
 
 pub(crate) struct Producer {
@@ -75,7 +76,8 @@ impl link::Producer for Producer {
             let id = format!("ID:{}:{}", self.sender.name(), self.sent);
             let message = Sendable::from(encode(message, id, &self.destination));
             let sent = loop {
-                // With credit it queues all frames without yielding, so a call that is dropped has sent nothing.
+                // With credit it queues all frames without yielding, so a call that is dropped has
+                // sent nothing.
                 let sending = unconstrained(self.sender.send_batchable_ref(&message));
                 if let Ok(sent) = timeout(CREDIT_WAIT, sending).await {
                     break sent;

@@ -1,4 +1,5 @@
-//! AMQP's values as those of JMS. None is refused: one of a type that JMS lacks becomes a wider number, text or bytes.
+//! AMQP's values as those of JMS. None is refused: one of a type that JMS lacks becomes a wider
+//! number, text or bytes.
 
 use connect_api::Value;
 

@@ -1,4 +1,5 @@
-//! The sink: records become messages. A `put` sends its records one behind the other, and returns when the broker has accepted all.
+//! The sink: records become messages. A `put` sends its records one behind the other, and returns
+//! when the broker has accepted all.
 
 mod format;
 mod progress;

@@ -1,4 +1,5 @@
-//! A `put`: many messages are on their way at once, and one that is tried again leaves out those that the broker has.
+//! A `put`: many messages are on their way at once, and one that is tried again leaves out those
+//! that the broker has.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -28,7 +29,8 @@ type InFlight<'a> = (&'a SinkRecord, Result<usize, Failure>);
 
 impl Sending {
     pub(super) async fn put(&mut self, records: &[SinkRecord]) -> Result<(), ConnectError> {
-        // Taken out, so that a `put` that fails or is dropped leaves no answers behind for the next one.
+        // Taken out, so that a `put` that fails or is dropped leaves no answers behind for the next
+        // one.
         let mut producer = match self.producer.take() {
             Some(producer) => producer,
             None => {
@@ -37,7 +39,8 @@ impl Sending {
             }
         };
         let (mut in_flight, mut bytes) = (VecDeque::new(), 0);
-        // The message that has failed goes alone. While the broker refuses it, those behind it would be doubled at each try.
+        // The message that has failed goes alone. While the broker refuses it, those behind it
+        // would be doubled at each try.
         let mut most = if self.progress.begin(records) { 1 } else { MAX_MESSAGES_IN_FLIGHT };
         for record in records.iter().skip(self.progress.done) {
             let sent = self.send(&mut *producer, record).await;

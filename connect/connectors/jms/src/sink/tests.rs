@@ -50,7 +50,8 @@ impl ErrantRecordReporter for Queue {
     }
 }
 
-/// Each put has a record for each letter, from offset 0, and a letter that is refused. Returns what the queue has taken in each.
+/// Each put has a record for each letter, from offset 0, and a letter that is refused. Returns what
+/// the queue has taken in each.
 async fn taken(puts: &[(&str, &'static str)]) -> Vec<String> {
     let settings = Settings::new(&JNDI, &crate::tests::config("")).unwrap();
     let errant = Arc::new(Queue::default());

@@ -16,7 +16,8 @@ impl Ledger {
         self.of_lost_connections += std::mem::take(&mut self.of_present_connection);
     }
 
-    /// Kafka has the oldest records. Returns how many messages of the present connection may be acknowledged.
+    /// Kafka has the oldest records. Returns how many messages of the present connection may be
+    /// acknowledged.
     pub(super) fn acknowledged(&mut self, count: usize) -> usize {
         let lost = count.min(self.of_lost_connections);
         let present = (count - lost).min(self.of_present_connection);

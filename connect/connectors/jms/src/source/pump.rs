@@ -1,4 +1,5 @@
-//! The life of one connection, in a task of its own: it receives and acknowledges whether or not the worker polls.
+//! The life of one connection, in a task of its own: it receives and acknowledges whether or not
+//! the worker polls.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

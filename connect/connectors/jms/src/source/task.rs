@@ -1,4 +1,5 @@
-//! A source task: it makes records of what its pump delivers, and starts another pump when the connection is lost.
+//! A source task: it makes records of what its pump delivers, and starts another pump when the
+//! connection is lost.
 
 use std::sync::Arc;
 use std::time::Duration;

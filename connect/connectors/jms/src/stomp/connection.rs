@@ -75,7 +75,8 @@ impl Connection {
         })
     }
 
-    /// Names a destination. Artemis takes its kind in the header `kind_header`, and other brokers as a prefix.
+    /// Names a destination. Artemis takes its kind in the header `kind_header`, and other brokers
+    /// as a prefix.
     pub(super) fn address(
         &self,
         frame: Frame,

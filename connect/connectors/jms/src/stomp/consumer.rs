@@ -64,7 +64,8 @@ impl Consumer {
         let number = |name| frame.header(name).and_then(|text| text.parse().ok()).unwrap_or(0);
         let mut id = frame.header("message-id").unwrap_or_default();
         if self.connection.is_artemis {
-            // It puts the consumer's number first, which differs each time that the message is delivered.
+            // It puts the consumer's number first, which differs each time that the message is
+            // delivered.
             id = id.rsplit(',').next().unwrap_or(id);
         }
         let mut seen = HashSet::new();
@@ -93,7 +94,8 @@ impl Consumer {
     }
 }
 
-/// JMS brokers give a length to bytes, and none to text. Artemis gives one to text too, but only after the message's own headers.
+/// JMS brokers give a length to bytes, and none to text. Artemis gives one to text too, but only
+/// after the message's own headers.
 fn body(frame: &Frame, is_artemis: bool) -> Body {
     let mut early =
         frame.headers.iter().take_while(|(name, _)| !is_artemis || name != "message-id");
@@ -116,7 +118,8 @@ impl link::Consumer for Consumer {
                     None => self.connection.receive().await?,
                 };
                 if frame.command == "MESSAGE" {
-                    // Artemis has the same id in both, but writes a property with the name `ack` before its own header.
+                    // Artemis has the same id in both, but writes a property with the name `ack`
+                    // before its own header.
                     let name = if self.connection.is_artemis { "message-id" } else { "ack" };
                     let missing = || Failure::Passing(format!("a message has no header {name:?}"));
                     self.pending.push_back(frame.header(name).ok_or_else(missing)?.to_owned());

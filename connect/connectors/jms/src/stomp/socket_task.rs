@@ -54,7 +54,8 @@ async fn read(
         match failure {
             None => std::future::poll_fn(|context| window.poll_room(context)).await,
             Some(Failure::Passing(_)) => return,
-            // The connection stays until the broker ends it, so that the messages before this one are still acknowledged.
+            // The connection stays until the broker ends it, so that the messages before this one
+            // are still acknowledged.
             Some(Failure::Message(_)) => {
                 let mut socket = frames.into_inner();
                 tokio::io::copy(&mut socket, &mut tokio::io::sink()).await.ok();

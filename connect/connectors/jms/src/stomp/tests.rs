@@ -9,7 +9,8 @@ use crate::keys::Values;
 use crate::keys::{self, JNDI};
 use crate::link::{self, Subscription};
 
-/// Answers the subscription with messages, and no receipt before them. Returns the frames that it has got.
+/// Answers the subscription with messages, and no receipt before them. Returns the frames that it
+/// has got.
 async fn serve(listener: TcpListener, server: &str, messages: &str) -> String {
     let (mut socket, mut got) = (BufReader::new(listener.accept().await.unwrap().0), Vec::new());
     for answer in [&format!("CONNECTED\nversion:1.2\nserver:{server}\n\n\0"), messages] {
@@ -22,7 +23,8 @@ async fn serve(listener: TcpListener, server: &str, messages: &str) -> String {
     String::from_utf8(got).unwrap()
 }
 
-/// Receives until a message is refused, and acknowledges the others. Returns the ids that the broker has got.
+/// Receives until a message is refused, and acknowledges the others. Returns the ids that the
+/// broker has got.
 async fn acknowledged(server: &str, good: &str) -> Vec<String> {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("{}=stomp://{}", JNDI.url, listener.local_addr().unwrap());

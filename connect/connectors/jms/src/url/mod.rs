@@ -1,4 +1,5 @@
-//! The URL of a broker, or a list of brokers that are tried in turn. No error repeats it: it may have a password in it.
+//! The URL of a broker, or a list of brokers that are tried in turn. No error repeats it: it may
+//! have a password in it.
 
 mod endpoint;
 #[cfg(test)]
@@ -9,7 +10,8 @@ use endpoint::{read_endpoint, read_scheme};
 const MAX_ENDPOINTS: usize = 32;
 const SCHEMES: &str = "amqp://, amqps://, stomp:// or stomp+ssl://";
 
-/// Options with one of these in their names would change who is trusted, who logs in, or where messages go.
+/// Options with one of these in their names would change who is trusted, who logs in, or where
+/// messages go.
 const REFUSED_OPTIONS: [(&str, &str); 8] = [
     ("store", "use the keys ssl.truststore.* and ssl.keystore.*"),
     ("trustall", "name the broker's certificate in ssl.truststore.location"),

@@ -1,6 +1,8 @@
-//! `MirrorCheckpointConnector`: the offsets of the source's groups are translated to those of the worker's cluster.
+//! `MirrorCheckpointConnector`: the offsets of the source's groups are translated to those of the
+//! worker's cluster.
 //!
-//! `round` reads them, `translation` decides, and `task` hands the checkpoints to the worker. One task does all groups.
+//! `round` reads them, `translation` decides, and `task` hands the checkpoints to the worker. One
+//! task does all groups.
 
 mod group;
 mod others;

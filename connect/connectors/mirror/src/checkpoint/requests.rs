@@ -40,7 +40,8 @@ pub(super) async fn others(target: &Admin, topics: &Topics, flow: &Flow, log: &S
     ends
 }
 
-/// Moves the group forward from its `present` offsets, never back. False when it has members on the target.
+/// Moves the group forward from its `present` offsets, never back. False when it has members on the
+/// target.
 pub(super) async fn commit(
     target: &Admin,
     group: &str,
@@ -54,7 +55,8 @@ pub(super) async fn commit(
     if later.is_empty() {
         return Ok(true);
     }
-    // The coordinator refuses an outsider's commit for a group that has members, so nobody can join in between.
+    // The coordinator refuses an outsider's commit for a group that has members, so nobody can join
+    // in between.
     match target.alter_offsets(group, &later).await {
         Err(error) if error.code() == Some(ErrorCode::UNKNOWN_MEMBER_ID) => Ok(false),
         result => result.map(|()| true),

@@ -1,4 +1,5 @@
-//! One round: reads the offsets of the source's groups and the offset syncs, and commits translated offsets on the target.
+//! One round: reads the offsets of the source's groups and the offset syncs, and commits translated
+//! offsets on the target.
 
 use client::Admin;
 use connect_api::ConnectorContext;
@@ -18,7 +19,8 @@ const CONCURRENCY: usize = 16;
 /// What a round has done for a group.
 pub(super) struct Outcome {
     pub(super) translation: Translation,
-    /// When its offsets were read, in milliseconds since 1970, if the group would go on at them or later on the target.
+    /// When its offsets were read, in milliseconds since 1970, if the group would go on at them or
+    /// later on the target.
     pub(super) committed_as_of: Option<i64>,
 }
 

@@ -21,7 +21,8 @@ pub(super) struct Translator<'a> {
     /// Of the topics that are copied to the target, and of those that are copied from it.
     pub(super) own: &'a Syncs,
     pub(super) opposite: &'a Syncs,
-    /// The partitions of the target that have records of other producers, and the offsets before which those are.
+    /// The partitions of the target that have records of other producers, and the offsets before
+    /// which those are.
     pub(super) others: &'a BTreeMap<TopicPartition, i64>,
 }
 
@@ -36,7 +37,8 @@ pub(super) struct Place {
 }
 
 impl Place {
-    /// Whether it is worth a checkpoint after `last`. One goes back only when its group does, or with a topic that was made anew.
+    /// Whether it is worth a checkpoint after `last`. One goes back only when its group does, or
+    /// with a topic that was made anew.
     pub(super) fn replaces(self, last: Place) -> bool {
         self.ids != last.ids
             || self.source_offset < last.source_offset
@@ -55,8 +57,8 @@ pub(super) struct Translation {
 }
 
 impl Translation {
-    /// Takes the places out where the group, by its offsets on the target, has not read the records of other producers. Only those
-    /// stay in `others`.
+    /// Takes the places out where the group, by its offsets on the target, has not read the records
+    /// of other producers. Only those stay in `others`.
     pub(super) fn hold_back(&mut self, present: &BTreeMap<TopicPartition, i64>) {
         self.others.retain(|partition, it| present.get(partition) < Some(&it.end));
         for place in self.others.keys().filter_map(|partition| self.places.remove(partition)) {
@@ -89,7 +91,8 @@ impl Translator<'_> {
                 let translated = self.by_syncs((partition, &other), ids, offset, direction);
                 found.extend(translated.map(|translated| (translated, other, ids)));
             }
-            // A topic that is copied in both directions has records of both clusters, and the group has to read on in each.
+            // A topic that is copied in both directions has records of both clusters, and the group
+            // has to read on in each.
             let is_copied_back = found.len() > 1;
             match found.into_iter().min_by_key(|(it, ..)| it.map(|it| it.offset)) {
                 Some((Some(translated), other, ids)) => {
@@ -110,7 +113,8 @@ impl Translator<'_> {
         translation
     }
 
-    /// `None` when nothing is copied in this direction, and `Some(None)` when the syncs do not reach back to the offset.
+    /// `None` when nothing is copied in this direction, and `Some(None)` when the syncs do not
+    /// reach back to the offset.
     fn by_syncs(
         &self,
         (on_source, on_target): (&TopicPartition, &TopicPartition),

@@ -17,7 +17,8 @@ pub(crate) const SEPARATOR: &str = "replication.policy.separator";
 pub(crate) const INTERNAL_SEPARATOR: &str = "replication.policy.internal.topic.separator.enabled";
 pub(crate) const SYNCS_LOCATION: &str = "offset-syncs.topic.location";
 
-/// Configs that are about one cluster's brokers, or that would change or refuse the timestamps of copies.
+/// Configs that are about one cluster's brokers, or that would change or refuse the timestamps of
+/// copies.
 pub(crate) const LOCAL_CONFIGS: &str = ".*\\.replication\\.throttled\\.replicas, message\\.timestamp\\.(type|before.*|difference.*), \
     unclean\\.leader\\.election\\.enable, min\\.insync\\.replicas";
 

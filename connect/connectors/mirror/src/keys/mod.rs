@@ -18,7 +18,8 @@ pub(crate) fn parse(def: &ConfigDef, config: &Config) -> Result<Parsed, ConfigPr
     problems.into_iter().next().map_or(Ok(parsed), Err)
 }
 
-/// What `<subject>.enabled` and `<subject>.interval.seconds` say. A negative interval turns it off, too.
+/// What `<subject>.enabled` and `<subject>.interval.seconds` say. A negative interval turns it off,
+/// too.
 pub(crate) fn interval(parsed: &Parsed, subject: &str) -> Option<Duration> {
     let seconds = u64::try_from(parsed.int(&format!("{subject}.interval.seconds"))?).ok()?;
     let interval = Duration::from_secs(seconds.min(u32::MAX.into())).max(crate::POLL_WAIT);

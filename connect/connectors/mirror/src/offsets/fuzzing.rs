@@ -1,4 +1,5 @@
-//! The reader of offset syncs, given any bytes. A property test and the target in `fuzz` call the same function.
+//! The reader of offset syncs, given any bytes. A property test and the target in `fuzz` call the
+//! same function.
 
 use bytes::Bytes;
 use client::ConsumerRecord;
@@ -6,8 +7,8 @@ use client::ConsumerRecord;
 use super::{Direction, Mark, Runs};
 use crate::formats::{RUN_HEADER, read_sync};
 
-/// Reads the bytes as keys, values and headers of records, each with a byte of length before it, and translates offsets by the syncs
-/// among them. Returns how many there were.
+/// Reads the bytes as keys, values and headers of records, each with a byte of length before it,
+/// and translates offsets by the syncs among them. Returns how many there were.
 ///
 /// # Panics
 /// When a sync or a translation has a negative offset.

@@ -7,8 +7,8 @@ use std::ops::Range;
 pub(super) struct Found {
     /// The task's first copy. Before it are the copies of earlier tasks, or other records.
     pub(super) first_copy: Option<i64>,
-    /// The last offset that lies alone between two calls of acknowledgements. Under exactly-once a call is a transaction, and this is
-    /// its marker.
+    /// The last offset that lies alone between two calls of acknowledgements. Under exactly-once a
+    /// call is a transaction, and this is its marker.
     pub(super) single: Option<i64>,
     /// Two calls had nothing between them, so the task writes no transactions.
     pub(super) lacks_marker: bool,
@@ -26,7 +26,8 @@ pub(super) struct Gaps {
 }
 
 impl Gaps {
-    /// `call` numbers the calls of acknowledgements. The offset is negative when the broker has not named it.
+    /// `call` numbers the calls of acknowledgements. The offset is negative when the broker has not
+    /// named it.
     pub(super) fn add(&mut self, offset: i64, call: u64) {
         let is_first = !std::mem::replace(&mut self.has_begun, true);
         if offset < 0 {

@@ -40,7 +40,8 @@ impl History {
         }
     }
 
-    /// Forgets the run that leaves the smallest gap for its age: a group that lags more may be set back more.
+    /// Forgets the run that leaves the smallest gap for its age: a group that lags more may be set
+    /// back more.
     fn forget_one(&mut self) {
         let newest = self.source_end();
         let cost = |around: &[Run]| {

@@ -1,4 +1,5 @@
-//! Finds out whether other producers have written to a copy, by reading the gaps between a task's copies.
+//! Finds out whether other producers have written to a copy, by reading the gaps between a task's
+//! copies.
 
 mod reading;
 
@@ -25,7 +26,8 @@ pub(crate) struct Copied {
 pub(super) struct Inspector {
     target: Client,
     pub(super) partitions: Vec<Copied>,
-    /// The offset syncs of earlier tasks, until they are needed and read; then the last one of each partition.
+    /// The offset syncs of earlier tasks, until they are needed and read; then the last one of each
+    /// partition.
     unread: Option<SyncLog>,
     earlier: Vec<Option<OffsetSync>>,
     /// Partitions that it has marked. Their gaps are not read again.
@@ -104,7 +106,8 @@ impl Inspector {
         let Some(extra) = find(target, copy, start..first, is_too_many).await? else {
             return Ok(false);
         };
-        // A task that was killed without exactly-once has copied more than its source offset says, and this one copies that again.
+        // A task that was killed without exactly-once has copied more than its source offset says,
+        // and this one copies that again.
         let Some(own) = find(target, copy, first..first + 1, |_| true).await? else {
             return Ok(true);
         };
@@ -115,8 +118,8 @@ impl Inspector {
     }
 }
 
-/// Where the last offset sync ends in the copy, and how many copies of earlier tasks may follow it. `None` when nobody can know,
-/// because the task begins before the sync's end.
+/// Where the last offset sync ends in the copy, and how many copies of earlier tasks may follow it.
+/// `None` when nobody can know, because the task begins before the sync's end.
 fn unsynced(partition: &Copied, last: Option<OffsetSync>) -> Option<(i64, i64)> {
     let Some(OffsetSync { run, ids }) = last else {
         return Some((0, partition.resumed_at.unwrap_or(0)));

@@ -5,7 +5,8 @@ use protocol::Uuid;
 
 use super::{OffsetSync, Run, TopicIds};
 
-/// The mark of the partition `n` is an offset sync of the partition `FIRST - n`, which nobody has an offset in. So compaction keeps it.
+/// The mark of the partition `n` is an offset sync of the partition `FIRST - n`, which nobody has
+/// an offset in. So compaction keeps it.
 const FIRST: i32 = -2;
 
 /// The copy has records of other producers before the offset `end`.

@@ -5,9 +5,10 @@
 //!                  └▶ gaps ▶ inspector ─▶ mark ─┘
 //! ```
 //!
-//! Kafka's offset sync names one record and its copy. Ours names the last record of a *run*, and has the run's length in a header. So an
-//! offset inside a run is translated exactly. A *mark* says that other producers have written to a copy. It is written before the
-//! syncs that lead past their records.
+//! Kafka's offset sync names one record and its copy. Ours names the last record of a *run*, and
+//! has the run's length in a header. So an offset inside a run is translated exactly. A *mark* says
+//! that other producers have written to a copy. It is written before the syncs that lead past their
+//! records.
 
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzzing;

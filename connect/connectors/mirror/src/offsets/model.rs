@@ -1,4 +1,5 @@
-//! A model of a partition and its copy, from the acknowledgements over the records of syncs to the runs.
+//! A model of a partition and its copy, from the acknowledgements over the records of syncs to the
+//! runs.
 
 use client::{ConsumerRecord, ProducerRecord, TopicPartition};
 use proptest::collection::vec;

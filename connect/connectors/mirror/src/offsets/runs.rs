@@ -20,10 +20,12 @@ pub(crate) struct Translated {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Runs {
     pub(crate) ids: TopicIds,
-    /// Without runs that end before an earlier one on the source. The target has later records before such a run, and they may never be
-    /// copied again: its task was frozen and has a successor, or the source fails first.
+    /// Without runs that end before an earlier one on the source. The target has later records
+    /// before such a run, and they may never be copied again: its task was frozen and has a
+    /// successor, or the source fails first.
     to_copy: History,
-    /// Each run replaces what it overlaps: a source that was truncated has other records at those offsets.
+    /// Each run replaces what it overlaps: a source that was truncated has other records at those
+    /// offsets.
     to_original: History,
 }
 
@@ -44,7 +46,8 @@ impl Runs {
         self.to_original.last().map(|run| OffsetSync { run, ids: self.ids })
     }
 
-    /// Where a group goes on that has read everything before `offset`. `None` for an offset before all runs.
+    /// Where a group goes on that has read everything before `offset`. `None` for an offset before
+    /// all runs.
     pub(crate) fn translate(&self, offset: i64, direction: Direction) -> Option<Translated> {
         let by_last_copy = self.to_original.translate(offset, direction);
         if direction == Direction::ToOriginal {

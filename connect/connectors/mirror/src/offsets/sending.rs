@@ -25,8 +25,8 @@ pub(super) async fn send(
     deliveries.written().await.map(drop)
 }
 
-/// Says that a flow copies these topics, before it has copied a record. A claim is an offset sync of the partition -1, which nobody
-/// has an offset in.
+/// Says that a flow copies these topics, before it has copied a record. A claim is an offset sync
+/// of the partition -1, which nobody has an offset in.
 pub(crate) async fn write_claims(
     client: &Client,
     topic: &Str,

@@ -30,7 +30,8 @@ proptest! {
                 prop_assert!(translated.offset <= *unread);
             }
         }
-        // A group that has caught up reads nothing again, also when it has committed behind a marker.
+        // A group that has caught up reads nothing again, also when it has committed behind a
+        // marker.
         for marker in [0, 1] {
             let (source, target) = model.ends;
             prop_assert_eq!(model.runs.translate(source + marker, Direction::ToCopy).unwrap().offset, target);

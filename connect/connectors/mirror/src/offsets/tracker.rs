@@ -1,4 +1,5 @@
-//! Gathers the acknowledged records of a partition into runs, and chooses those that become offset syncs. No I/O.
+//! Gathers the acknowledged records of a partition into runs, and chooses those that become offset
+//! syncs. No I/O.
 
 use super::{OffsetSync, Run, TopicIds};
 
@@ -10,7 +11,8 @@ pub(super) struct Tracker {
     newest: Option<OffsetSync>,
     /// Whether the writer has taken the newest run as it is now.
     is_taken: bool,
-    /// The end of the last run that was chosen, on the source. None before the first, and after the task has gone back.
+    /// The end of the last run that was chosen, on the source. None before the first, and after the
+    /// task has gone back.
     chosen_end: Option<i64>,
     waiting: Vec<OffsetSync>,
 }

@@ -61,8 +61,8 @@ impl SyncWriter {
         self.calls += 1;
     }
 
-    /// The target has a record of the partition with this index. `offsets` are those of the record and of its copy; the second is
-    /// negative when the broker has not named it.
+    /// The target has a record of the partition with this index. `offsets` are those of the record
+    /// and of its copy; the second is negative when the broker has not named it.
     pub(crate) fn add(&self, index: usize, offsets: (i64, i64), ids: TopicIds) {
         if let Some((tracker, gaps)) = self.shared.lock().trackers.get_mut(index) {
             gaps.add(offsets.1, self.calls);

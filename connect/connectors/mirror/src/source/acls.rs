@@ -1,4 +1,5 @@
-//! Gives copies the ACLs of their originals. Nobody gets the right to write to a copy, and no ACL is deleted.
+//! Gives copies the ACLs of their originals. Nobody gets the right to write to a copy, and no ACL
+//! is deleted.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +11,8 @@ use super::choice::Naming;
 use super::copies::{CHUNK, Copies};
 use crate::error::{During, Failure};
 
-/// What the copy gets for an ACL of its original. One that denies writing limits nothing that is copied, and could lock the worker out.
+/// What the copy gets for an ACL of its original. One that denies writing limits nothing that is
+/// copied, and could lock the worker out.
 fn of_copy(acl: Acl, naming: &Naming) -> Option<Acl> {
     let operation = match (acl.permission, acl.operation) {
         (_, Operation::Write) => return None,
@@ -20,8 +22,8 @@ fn of_copy(acl: Acl, naming: &Naming) -> Option<Acl> {
     Some(Acl { resource_name: naming.copy_name(&acl.resource_name), operation, ..acl })
 }
 
-/// Those of the sorted `topics` whose copies get this ACL. One that denies by a pattern is copied for each topic that it matches, since
-/// it limits those that allow.
+/// Those of the sorted `topics` whose copies get this ACL. One that denies by a pattern is copied
+/// for each topic that it matches, since it limits those that allow.
 fn topics_of<'a>(acl: &Acl, topics: &'a [String]) -> &'a [String] {
     let name = acl.resource_name.as_str();
     let from_name = &topics[topics.partition_point(|topic| topic.as_str() < name)..];

@@ -34,8 +34,8 @@ pub(super) struct Plan {
 impl Plan {
     /// Without topics there is one task all the same: its status says what the connector waits for.
     ///
-    /// A partition stays with its task when others come and go. The worker starts a task while the others still stop, and two tasks
-    /// that write to one copy take each other for other producers.
+    /// A partition stays with its task when others come and go. The worker starts a task while the
+    /// others still stop, and two tasks that write to one copy take each other for other producers.
     pub(super) fn task_configs(&self, config: &Config, max_tasks: u32) -> Vec<Config> {
         let partitions: Vec<(&String, &Planned, i32)> = (self.topics.iter())
             .flat_map(|(name, topic)| (0..topic.partitions).map(move |it| (name, topic, it)))

@@ -38,7 +38,8 @@ pub(super) struct Choice {
     pub(super) filter: Filter,
     /// Topics of heartbeats are copied whatever the filter says, if their copies get a prefix.
     pub(super) has_heartbeats: bool,
-    /// Confluent's Replicator would translate offsets with this configuration, as it does by default.
+    /// Confluent's Replicator would translate offsets with this configuration, as it does by
+    /// default.
     pub(super) implies_translation: bool,
 }
 
@@ -59,8 +60,8 @@ impl Choice {
         chosen
     }
 
-    /// One for each topic that the configuration lists by its name and that was not chosen, and one for consumers that expect a
-    /// translation.
+    /// One for each topic that the configuration lists by its name and that was not chosen, and one
+    /// for consumers that expect a translation.
     pub(super) fn notes(&self, all: &[String], chosen: &[String]) -> Vec<String> {
         let listed = self.filter.included.exact.iter().filter(|it| self.filter.accepts(it));
         let note =
@@ -72,7 +73,8 @@ impl Choice {
         listed.filter(|it| !chosen.contains(it)).map(note).chain(translation).collect()
     }
 
-    /// One for each topic that the filter names and whose copy does not keep its name as the others do: it may be an application's.
+    /// One for each topic that the filter names and whose copy does not keep its name as the others
+    /// do: it may be an application's.
     pub(super) fn renamed(&self, naming: &Naming, chosen: &[String]) -> Vec<String> {
         let Some(flow) = naming.flow() else { return Vec::new() };
         let is_renamed = |it: &&String| flow.renames_as_heartbeats(it) && self.filter.accepts(it);

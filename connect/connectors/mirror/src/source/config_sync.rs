@@ -9,8 +9,9 @@ use super::copies::{CHUNK, Copies};
 use crate::error::{During, Failure};
 
 impl Copies<'_> {
-    /// Takes the topics out of the plan whose copies could delete what they keep. Where the sync of configs is off, only the copies of
-    /// the `created` topics are changed, and the others get a note.
+    /// Takes the topics out of the plan whose copies could delete what they keep. Where the sync of
+    /// configs is off, only the copies of the `created` topics are changed, and the others get a
+    /// note.
     pub(super) async fn sync_configs(
         &self,
         plan: &mut Plan,
@@ -60,8 +61,8 @@ impl Copies<'_> {
         Ok(())
     }
 
-    /// Returns why no records may be copied, if that is so. A config that the target refuses, such as one of another vendor, does not
-    /// keep the others from it.
+    /// Returns why no records may be copied, if that is so. A config that the target refuses, such
+    /// as one of another vendor, does not keep the others from it.
     async fn sync(
         &self,
         name: &str,

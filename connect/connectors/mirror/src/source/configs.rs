@@ -37,8 +37,9 @@ impl ConfigRules {
         shortfalls
     }
 
-    /// What gives a copy the wanted configs, and lets it keep what its original keeps. Excluded configs stay as they are. So do those
-    /// about deletion that the original has from its brokers, unless they delete more: the target's default may be lower.
+    /// What gives a copy the wanted configs, and lets it keep what its original keeps. Excluded
+    /// configs stay as they are. So do those about deletion that the original has from its brokers,
+    /// unless they delete more: the target's default may be lower.
     pub(super) fn changes(
         &self,
         original: &[ConfigEntry],

@@ -30,7 +30,8 @@ impl Copies<'_> {
         topics.iter().map(|topic| self.settings.naming.copy_name(topic)).collect()
     }
 
-    /// Adds the topics that can be copied to the plan, and a note for each other one. `created` gets those that had no copy.
+    /// Adds the topics that can be copied to the plan, and a note for each other one. `created`
+    /// gets those that had no copy.
     pub(super) async fn prepare(
         &self,
         topics: &[String],

@@ -1,4 +1,5 @@
-//! The partitions of a task: from the consumer's records to polls, and from acknowledgements to offset syncs.
+//! The partitions of a task: from the consumer's records to polls, and from acknowledgements to
+//! offset syncs.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -73,7 +74,8 @@ impl Copying {
         Ok(consumer)
     }
 
-    /// `None` when some of the records are of a topic that was made anew: then all are read again, by another consumer.
+    /// `None` when some of the records are of a topic that was made anew: then all are read again,
+    /// by another consumer.
     pub(super) fn take(
         &mut self,
         consumer: &Consumer,

@@ -9,7 +9,8 @@ use super::copies::{Copies, number};
 use crate::error::{During, Failure};
 
 impl Copies<'_> {
-    /// A copy is never made without knowing its configs: the target's retention could delete what the source keeps.
+    /// A copy is never made without knowing its configs: the target's retention could delete what
+    /// the source keeps.
     pub(super) async fn create(
         &self,
         original: &TopicDescription,

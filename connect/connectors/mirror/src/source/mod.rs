@@ -1,4 +1,5 @@
-//! `MirrorSourceConnector` and `ReplicatorSourceConnector`: topics of another cluster are copied to the worker's.
+//! `MirrorSourceConnector` and `ReplicatorSourceConnector`: topics of another cluster are copied to
+//! the worker's.
 //!
 //! ```text
 //! connector: monitor ─▶ survey: choice ▶ copies ▶ config_sync ▶ acls ──assignment──▶ task configurations

@@ -14,7 +14,8 @@ use crate::RETRY_WAIT;
 use crate::blocking::runtime;
 use crate::error::Failure;
 
-/// Longest wait for the first plan. Copies that were created until then are there at the next start.
+/// Longest wait for the first plan. Copies that were created until then are there at the next
+/// start.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 /// Longest wait before topics that were left out are tried again.
 const LEFT_OUT_WAIT: Duration = Duration::from_secs(10);
@@ -27,7 +28,8 @@ pub(super) struct Monitor {
 }
 
 impl Monitor {
-    /// Fails without a first plan, so that running tasks are not replaced by one without partitions. The worker then tries again.
+    /// Fails without a first plan, so that running tasks are not replaced by one without
+    /// partitions. The worker then tries again.
     pub(super) fn start(
         settings: Settings,
         context: ConnectorContext,

@@ -1,4 +1,5 @@
-//! How far a partition is copied, and where to go on when the source no longer has that place. No I/O.
+//! How far a partition is copied, and where to go on when the source no longer has that place. No
+//! I/O.
 
 use client::TopicPartition;
 use connect_api::{ConnectError, OffsetMap};
@@ -32,7 +33,8 @@ pub(super) struct Log {
     pub(super) bounds: Option<(i64, i64)>,
     /// Whether a fetch at the position was refused.
     pub(super) is_out_of_range: bool,
-    /// Where a later leader's log has the last record of the position's epoch, or of an earlier one.
+    /// Where a later leader's log has the last record of the position's epoch, or of an earlier
+    /// one.
     pub(super) epoch_end: Option<i64>,
 }
 
@@ -64,7 +66,8 @@ impl Position {
         Some(Position { next: Some(next), topic_id: topic_id.unwrap_or_default(), epoch })
     }
 
-    /// Where to go on. That is never behind a record that the source has and that was not copied, but at a first beginning at the end.
+    /// Where to go on. That is never behind a record that the source has and that was not copied,
+    /// but at a first beginning at the end.
     pub(super) fn resume(self, log: Log, begins_at_end: bool) -> (Position, Option<Loss>) {
         let at = |next| Position { next, topic_id: log.topic_id, epoch: None };
         let Some(from) = self.next else {

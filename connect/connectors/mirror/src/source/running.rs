@@ -1,4 +1,5 @@
-//! A task that has started: it reads its partitions, and begins again with a new consumer whenever the source is not as it was.
+//! A task that has started: it reads its partitions, and begins again with a new consumer whenever
+//! the source is not as it was.
 
 mod status;
 
@@ -115,7 +116,8 @@ impl Running {
                 Err(error @ ConsumeError::Corrupt { .. }) => {
                     return Err(ConnectError::fatal(format!("cannot read the source: {error}")));
                 }
-                // It is about one partition. The consumer tries again, and reads the others meanwhile.
+                // It is about one partition. The consumer tries again, and reads the others
+                // meanwhile.
                 Err(error) => {
                     let failure = Some(format!("cannot read the source: {error}"));
                     if self.failure != failure {

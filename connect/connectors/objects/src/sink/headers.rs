@@ -25,7 +25,8 @@ pub(super) fn headers(record: &SinkRecord) -> Result<SchemaAndValue, DataError> 
 }
 
 fn text(header: &Header, record: &SinkRecord) -> Option<String> {
-    // The header converter reads text as numbers, dates and lists, which would not be written back alike.
+    // The header converter reads text as numbers, dates and lists, which would not be written back
+    // alike.
     let is_same = |other: &&Header| other.key == header.key;
     let index = record
         .record

@@ -9,7 +9,8 @@ use super::keys::CONDITIONAL;
 use super::settings::Settings;
 use crate::store::failure;
 
-/// The bucket can be listed, and a write whose condition cannot hold is refused for that reason. Nothing stays in the store.
+/// The bucket can be listed, and a write whose condition cannot hold is refused for that reason.
+/// Nothing stays in the store.
 pub(super) async fn check(
     store: &dyn ObjectStore,
     settings: &Settings,

@@ -6,8 +6,8 @@ use super::partition::Partition;
 use super::writing::Writing;
 
 impl Writing {
-    /// Returns where to begin, also where that is the committed offset: the consumer may have asked for its position earlier than the
-    /// worker for these offsets.
+    /// Returns where to begin, also where that is the committed offset: the consumer may have asked
+    /// for its position earlier than the worker for these offsets.
     pub(super) async fn open(
         &mut self,
         partitions: &[OpenedPartition],
@@ -31,7 +31,8 @@ impl Writing {
         Ok(starts)
     }
 
-    /// After an error the worker starts a new task, which does it all again. So this goes on for as long as each attempt gets further.
+    /// After an error the worker starts a new task, which does it all again. So this goes on for as
+    /// long as each attempt gets further.
     async fn recover(&mut self) -> Result<(), ConnectError> {
         loop {
             let before = self.progress();

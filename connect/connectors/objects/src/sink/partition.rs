@@ -22,7 +22,8 @@ pub(super) struct Partition {
     /// What the names of this writer's pieces begin with.
     prefix: String,
     kept: Kept,
-    /// The files of the claim that have their names. A store that fails now and then might never take all in one attempt.
+    /// The files of the claim that have their names. A store that fails now and then might never
+    /// take all in one attempt.
     published: Mutex<HashSet<usize>>,
 }
 

@@ -1,4 +1,5 @@
-//! Gives a claimed file its name: the store copies its piece, or its pieces are put together. Any task may do that, any number of times.
+//! Gives a claimed file its name: the store copies its piece, or its pieces are put together. Any
+//! task may do that, any number of times.
 
 use connect_api::ConnectError;
 use futures_util::future::try_join_all;
@@ -33,7 +34,8 @@ impl Publication<'_> {
     /// Returns false if the file is not there, and its pieces are gone.
     pub(super) async fn run(self) -> Result<bool, ConnectError> {
         let StagedFile { stem, extension, hash, bytes, pieces, form, .. } = self.file;
-        // Else the name is looked at first: only a single upload can have a condition, and a kept file is a new one.
+        // Else the name is looked at first: only a single upload can have a condition, and a kept
+        // file is a new one.
         let is_direct = self.bucket.settings.is_conditional
             && *bytes <= PART_BYTES as u64
             && pieces.iter().all(|piece| self.kept(piece).is_some());

@@ -1,6 +1,7 @@
 //! Moves the bytes of files from memory into pieces.
 //!
-//! A piece's name stands for the same bytes in every attempt, so a request that arrives late does no harm.
+//! A piece's name stands for the same bytes in every attempt, so a request that arrives late does
+//! no harm.
 
 use std::collections::HashMap;
 
@@ -91,7 +92,8 @@ impl Staging<'_> {
         };
         upload.abort_rest().await;
         if let Err(error) = written {
-            // The answer to the end of an upload in parts repeats the path. If that has InternalError or SlowDown, the client takes it for an error.
+            // The answer to the end of an upload in parts repeats the path. If that has
+            // InternalError or SlowDown, the client takes it for an error.
             let head = async { self.bucket.in_turn(self.bucket.store.head(&path)).await };
             let bytes = unstaged.len();
             if bytes <= PART_BYTES || !head.await.is_ok_and(|found| found.size == bytes as u64) {

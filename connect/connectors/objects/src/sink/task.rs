@@ -15,7 +15,8 @@ use super::settings::Settings;
 use super::writing::Writing;
 use crate::store::Cloud;
 
-/// How long partitions that are given up may take to tidy their ledgers. Nothing is lost without that.
+/// How long partitions that are given up may take to tidy their ledgers. Nothing is lost without
+/// that.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The wall clock may be set meanwhile.
 const LONGEST_SLEEP_MS: i64 = 3_600_000;
@@ -56,7 +57,8 @@ impl ObjectSinkTask {
         }
         let offer = |(name, put): (&TopicPartition, &i64)| {
             let Partition { protocol, files, .. } = writing.partitions.get_mut(name)?;
-            // Records that no file got, such as those that a transformation has dropped, are committed too.
+            // Records that no file got, such as those that a transformation has dropped, are
+            // committed too.
             let offset = files.lowest_offset().map_or(*put, |lowest| lowest.min(*put));
             protocol.may_commit(offset).then(|| (name.clone(), offset))
         };

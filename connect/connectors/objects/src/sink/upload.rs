@@ -1,4 +1,4 @@
-//! Writes the bytes of a file to a path: in one request, or in parts if they are many.
+//! Uploads a file in a single request, or as a multipart upload if it is large.
 
 use object_store::path::Path;
 use object_store::{
@@ -13,7 +13,7 @@ use super::protocol::StagedFile;
 /// A larger file is uploaded in parts of this size.
 pub(super) const PART_BYTES: usize = 8 << 20;
 
-/// The metadata by which a file is recognised.
+/// Returns the metadata attribute that identifies a file.
 pub(super) fn hash(file: &StagedFile) -> (Attribute, String) {
     (Attribute::Metadata("recordshash".into()), format!("{:016x}", file.hash))
 }
@@ -27,7 +27,7 @@ pub(super) struct Upload<'a> {
 }
 
 impl<'a> Upload<'a> {
-    /// `mode` holds only for a file that needs no parts.
+    /// `mode` does not apply to multipart uploads.
     pub(super) fn new(
         bucket: &'a Bucket,
         path: &'a Path,
@@ -76,7 +76,7 @@ impl<'a> Upload<'a> {
         Ok(())
     }
 
-    /// Gives up the parts of an upload that has not finished. What is left of them is for the bucket's lifecycle rules.
+    /// Aborts an unfinished upload. Remaining parts are left to the bucket's lifecycle rules.
     pub(super) async fn abort_rest(self) {
         if let Some(mut parts) = self.parts {
             self.bucket.in_turn(parts.abort()).await.ok();

@@ -10,17 +10,17 @@ use super::bucket::{Bucket, all};
 use super::entry::Entry;
 use super::partition::Partition;
 
-/// A long `put` publishes its closed files after so many records, which keeps the ledgers small.
+/// A long `put` publishes closed files after this many records, to keep ledgers small.
 const RECORDS_PER_CLAIM: usize = 2000;
 
 pub(super) struct Writing {
     pub(super) bucket: Bucket,
     pub(super) partitions: BTreeMap<TopicPartition, Partition>,
-    /// Of the partitions that are about to be opened.
+    /// Topic IDs of the partitions about to be opened.
     pub(super) topic_ids: BTreeMap<TopicPartition, String>,
     errant: Arc<dyn ErrantRecordReporter>,
     memory: usize,
-    /// How many records were taken by a `put` that has failed. The worker puts them again.
+    /// Number of records consumed by a failed `put`. The worker redelivers them.
     pub(super) taken: usize,
     pub(super) has_asked_for_restart: bool,
 }
@@ -44,7 +44,7 @@ impl Writing {
         records: &[SinkRecord],
         now_ms: i64,
     ) -> Result<(), ConnectError> {
-        // What a failed call has left comes first, so that nothing more is taken while the store is away.
+        // Finish pending work first, so no records are accepted while the store is unavailable.
         self.work().await?;
         for record in records.iter().skip(self.taken) {
             match self.take(record, now_ms) {
@@ -88,7 +88,7 @@ impl Writing {
         added
     }
 
-    /// Publishes the closed files. If the open ones take too much memory, it halves that.
+    /// Publishes closed files, and halves the memory of open files if it exceeds the limit.
     pub(super) async fn work(&mut self) -> Result<(), ConnectError> {
         self.run_partitions().await?;
         let limit = self.bucket.settings.memory;
@@ -110,7 +110,7 @@ impl Writing {
     }
 
     async fn run_partitions(&mut self) -> Result<(), ConnectError> {
-        // The next task begins behind a claim, and would not write the dead letters that are lost with this one.
+        // The next task resumes after the claim, so it would not rewrite lost dead letters.
         if self.partitions.values().any(Partition::has_work) {
             self.errant.flush().await?;
         }

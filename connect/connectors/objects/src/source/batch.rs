@@ -5,7 +5,7 @@ use tokio::sync::mpsc;
 
 use super::offsets::Place;
 
-/// A batch ends when its records take about this much memory.
+/// Approximate memory limit of a batch.
 const MAX_BYTES: usize = 2 << 20;
 
 #[derive(Debug)]

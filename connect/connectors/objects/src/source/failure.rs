@@ -1,18 +1,18 @@
-//! Why a file is not read to its end.
+//! Errors that interrupt reading a file.
 
 use connect_api::ConnectError;
 use connect_file_formats::FileError;
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Failure {
-    /// Its content cannot be read, now or later.
+    /// The content is permanently unreadable.
     #[error("{0}")]
     Content(String),
-    /// The task lists the folder again after a while. That is also how it learns that a file is really gone: a store that is
-    /// starting may deny having one.
+    /// A store error. The task lists the directory again after a backoff. This also confirms
+    /// deletions, since a starting store may report an existing file as missing.
     #[error("{0}")]
     Store(String),
-    /// The task cannot go on.
+    /// A fatal task error.
     #[error(transparent)]
     Task(#[from] ConnectError),
 }

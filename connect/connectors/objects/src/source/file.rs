@@ -1,4 +1,4 @@
-//! The records of one file, with their keys and headers from the files beside it.
+//! Reads a file's records, with keys and headers from its companion files.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ impl OpenFile {
         settings: Arc<Settings>,
         due: Due,
     ) -> Result<OpenFile, Failure> {
-        // Raw bytes may begin with anything, so only a sink's name for them shows that they are compressed.
+        // Raw bytes may start with anything, so only the file name indicates compression.
         if settings.values.kind() == FormatKind::Bytes
             && settings.selection.topics().is_none()
             && due.file.rank.path.ends_with(".gz")
@@ -87,7 +87,7 @@ impl OpenFile {
     }
 }
 
-/// A record's headers are a list of pairs `key` and `value`. In Parquet that list may be the only field of a struct.
+/// Parses a list of `key`/`value` pairs. In Parquet it may be the only field of a struct.
 fn headers(list: &Value) -> Option<Vec<Header>> {
     match list {
         Value::Null => Some(Vec::new()),

@@ -1,4 +1,4 @@
-//! The configuration keys of the source, beside those of the store and of the formats.
+//! Source configuration keys, excluding store and format keys.
 
 use connect_api::config::ConfigType::{Boolean, Class, Int, Long, String as Text};
 use connect_api::config::Importance::{High, Low, Medium};
@@ -19,11 +19,11 @@ pub(super) const KEYS_FORMAT: &str = "keys.format.class";
 pub(super) const WITH_HEADERS: &str = "store.kafka.headers";
 pub(super) const HEADERS_FORMAT: &str = "headers.format.class";
 
-/// In a task's configuration: its number, and how many tasks there are.
+/// Task configuration keys for the task index and count.
 pub(super) const TASK: &str = "task.index";
 pub(super) const TASKS: &str = "task.count";
 
-/// Keys of the original that would change the result, each with the value that changes nothing and why no other works.
+/// Unsupported keys of the original connector, each with its no-op value and the reason.
 pub(super) const UNSUPPORTED: [(&str, &str, &str); 3] = [
     ("directory.delim", "/", "only / is supported"),
     ("file.metadata.headers.enable", "false", "headers that describe the file are not supported"),

@@ -15,7 +15,7 @@ use crate::store;
 pub(super) struct Link(pub(super) Arc<dyn ObjectStore>);
 
 impl Link {
-    /// All files below a folder.
+    /// Lists all files under a directory.
     pub(super) fn list(
         &self,
         folder: &Path,

@@ -1,4 +1,4 @@
-//! A file as a listing shows it, and the files that a task is going to read.
+//! Listed files and the read queue.
 
 use std::collections::BTreeMap;
 
@@ -6,10 +6,10 @@ use object_store::ObjectMeta;
 
 use super::selection::{Rank, Stream};
 
-/// From this size on a file may be uploaded in parts, and has an offset of its own.
+/// Files of at least this size may be multipart uploads, and get a dedicated offset.
 const LARGE_BYTES: u64 = 5 << 20;
 
-/// How many files one listing takes for reading.
+/// Maximum number of files queued per listing.
 pub(super) const MAX_QUEUED: usize = 50_000;
 
 #[derive(Clone, Debug)]
@@ -27,7 +27,8 @@ impl Listed {
     }
 }
 
-/// What distinguishes a file from another one at the same path. Some stores quote it in one answer and not in another.
+/// Returns the version that distinguishes files at the same path. Some stores quote it
+/// inconsistently.
 pub(super) fn version(file: &ObjectMeta) -> String {
     match &file.e_tag {
         Some(tag) => tag.trim_matches('"').to_owned(),
@@ -39,11 +40,11 @@ pub(super) fn version(file: &ObjectMeta) -> String {
 #[derive(Clone, Debug)]
 pub(super) struct Due {
     pub(super) file: Listed,
-    /// The time of its pass.
+    /// Cutoff time of the file's pass.
     pub(super) before_ms: i64,
-    /// How many of its records were read.
+    /// Number of records already read.
     pub(super) skip: u64,
-    /// Whether it has appeared after its pass went by.
+    /// Whether the file appeared after its pass.
     pub(super) is_late: bool,
 }
 
@@ -53,12 +54,12 @@ impl Due {
     }
 }
 
-/// The first files in the order of reading: late ones, what is left of the streams' current passes, then their next ones.
+/// The next files in read order: late files, then current passes, then next passes.
 #[derive(Debug)]
 pub(super) struct Queue {
     files: BTreeMap<(bool, bool, Rank), Due>,
     capacity: usize,
-    /// Whether there was no room for some.
+    /// Whether the queue overflowed.
     pub(super) has_more: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Lists the folder, and keeps the first files that are to be read.
+//! Lists the directory and queues the next files to read.
 
 use futures_util::StreamExt;
 use object_store::ObjectMeta;
@@ -13,7 +13,7 @@ use super::settings::Settings;
 
 #[derive(Debug)]
 pub(super) struct Listing {
-    /// The time of the passes that begin.
+    /// Cutoff time for new passes.
     before_ms: i64,
     pub(super) queue: Queue,
     /// The time of the newest file that has to wait for a later listing.
@@ -47,7 +47,7 @@ impl Listing {
         offsets: &mut Offsets,
     ) -> Result<(), Failure> {
         let (path, modified_ms) = (found.location.as_ref(), found.last_modified.timestamp_millis());
-        // Empty files stand for folders, or mark the end of a job.
+        // Empty files are directory placeholders or job completion markers.
         let is_wanted = found.size > 0 && modified_ms >= settings.starting_ms;
         let Some((stream, first)) = settings.selection.stream(path).filter(|_| is_wanted) else {
             return Ok(());

@@ -1,4 +1,4 @@
-//! `io.confluent.connect.s3.source.S3SourceConnector`: the values in a folder's files become records.
+//! `io.confluent.connect.s3.source.S3SourceConnector`: reads records from files in S3.
 //!
 //! ```text
 //! reader: schedule ▶ listing ──queue of due files──▶ file ──records──▶ batches ──▶ task's poll
@@ -6,7 +6,8 @@
 //!                       └────────── offsets ◀──────────┘
 //! ```
 //!
-//! A *stream* is a topic, or a partition of one, with the files that go there. `position` and `recent` explain its offset.
+//! A *stream* is a target topic or partition and the files routed to it. See `position` and
+//! `recent` for its offset.
 
 mod batch;
 mod failure;

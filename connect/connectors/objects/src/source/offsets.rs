@@ -1,6 +1,7 @@
-//! What a task has read: the committed offsets, and what it has handed on since.
+//! A task's read progress: committed offsets and those emitted since.
 //!
-//! A file is forgotten only when no upload that began at its time can still run. A task that remembers too many younger ones waits.
+//! A file is forgotten only when no upload that started at the same time can still be running. A
+//! task that tracks too many newer files waits.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -17,12 +18,12 @@ use super::tracked::Tracked;
 /// A source partition and its offset.
 pub(super) type Place = (Arc<OffsetMap>, OffsetMap);
 
-/// How many files are remembered.
+/// Limits on the number of tracked files.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Limits {
-    /// By a stream however old they are, while its task has room.
+    /// Files a stream retains regardless of age, while its task has capacity.
     pub(super) kept: usize,
-    /// By a task at most.
+    /// Maximum per task.
     pub(super) most: usize,
 }
 
@@ -35,9 +36,10 @@ pub(super) struct Offsets {
     /// The offsets of large and late files that may not be committed yet, by path.
     own: HashMap<String, OffsetMap>,
     limits: Limits,
-    /// At least so many more files can be remembered.
+    /// Lower bound on the remaining capacity, in files.
     room: usize,
-    /// The current listing shows all files before this time. They may be forgotten once its late files are read, which come first.
+    /// The current listing includes all files before this time. They may be forgotten after its
+    /// late files, which are read first.
     old_before_ms: i64,
 }
 
@@ -54,7 +56,7 @@ impl Offsets {
         self.own.retain(|path, offset| committed(path).as_ref() != Some(offset));
     }
 
-    /// What is to be done with a file of the listing, and the time of its stream's current pass.
+    /// Returns the action for a listed file and the cutoff of its stream's current pass.
     pub(super) fn turn(
         &mut self,
         selection: &Selection,
@@ -89,7 +91,7 @@ impl Offsets {
         self.streams.values_mut().try_for_each(Tracked::end_listing)
     }
 
-    /// Takes the room for remembering a file. False if there is none: neither it nor the files after it may be read now.
+    /// Reserves capacity to track a file. On `false`, this file and all later ones must wait.
     pub(super) fn reserve(&mut self, due: &Due) -> bool {
         if due.has_own_offset() {
             return true;
@@ -106,7 +108,7 @@ impl Offsets {
         self.room.checked_sub(1).map(|room| self.room = room).is_some()
     }
 
-    /// Notes how far a file was read.
+    /// Records a file's read progress.
     pub(super) fn advance(&mut self, due: &Due, progress: Progress) -> Place {
         let Listed { stream, rank, version, .. } = &due.file;
         if let Some(stream) = self.streams.get_mut(stream).filter(|_| !due.has_own_offset()) {
@@ -120,7 +122,8 @@ impl Offsets {
         (Arc::new(partitions::of_file(&rank.path)), offset)
     }
 
-    /// A page that has to be committed next. The offset of [`Offsets::advance`] comes before it, and says that what it replaces is forgotten.
+    /// Returns the next page to commit. It must follow the offset from [`Offsets::advance`], which
+    /// marks the replaced entries as forgotten.
     pub(super) fn page(&mut self, due: &Due) -> Option<Place> {
         let stream = self.streams.get_mut(&due.file.stream).filter(|_| !due.has_own_offset())?;
         let (number, offset) = stream.recent.page()?;

@@ -15,7 +15,7 @@ use super::listed::{self, Listed};
 /// A file of up to this size is fetched whole when it is opened.
 const SMALL_BYTES: u64 = 256 << 10;
 
-/// The most that one request asks for, because each has the same deadline.
+/// Maximum size of a request, since all requests have the same timeout.
 const REQUEST_BYTES: usize = 8 << 20;
 
 #[derive(Debug)]
@@ -40,7 +40,7 @@ impl Part {
         Ok(part)
     }
 
-    /// A file that has to be there, though no listing has shown it.
+    /// Opens a file that must exist but has not been listed.
     pub(super) async fn expected(
         link: &Link,
         path: &str,

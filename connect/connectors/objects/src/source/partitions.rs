@@ -1,4 +1,5 @@
-//! The source partitions: one for each stream, for each page of its recent files, and for each large or late file.
+//! The source partitions: one for each stream, for each page of its recent files, and for each
+//! large or late file.
 
 use connect_api::{ConnectError, OffsetMap};
 
@@ -12,7 +13,7 @@ const PARTITION: &str = "partition";
 const PAGE: &str = "page";
 const FILE: &str = "file";
 
-/// In the offset of a file.
+/// Key in a file's offset.
 pub(super) const VERSION: &str = "version";
 
 pub(super) fn of_stream(selection: &Selection, stream: &Stream) -> OffsetMap {
@@ -31,7 +32,7 @@ pub(super) fn of_file(path: &str) -> OffsetMap {
     OffsetMap::from_iter([(FILE.to_owned(), path.into())])
 }
 
-/// Checks an offset that a person is about to set.
+/// Validates a user-supplied offset.
 pub(super) fn check(partition: &OffsetMap, offset: &OffsetMap) -> Result<(), ConnectError> {
     let has_text = |map: &OffsetMap, key| map.get(key).is_some_and(serde_json::Value::is_string);
     let is_ours = if has_text(partition, FILE) {

@@ -1,11 +1,11 @@
-//! How far a stream has been read, in a few numbers and two paths however many files it has.
+//! A stream's read position, whose size is independent of the number of files.
 //!
-//! A stream is read in passes. A pass takes the unread files that were written before some time, in the order of their ranks. So a file
-//! that comes late is found by its time, whatever its name is.
+//! A stream is read in passes. Each reads the unread files written before a cutoff time, in rank
+//! order. A file added later is thus found by its timestamp, regardless of its name.
 //!
-//! A store gives a file the time at which its upload *began*. A file with an old time is therefore unread too if its rank is above all
-//! that were read. Large files, whose uploads take long, do not count here at all: each has an offset of its own. So has a late
-//! file, which `recent` finds among those that the position has passed.
+//! Stores timestamp a file with the *start* of its upload, so an old file is also unread if it
+//! ranks above all files read. Large files upload slowly and have dedicated offsets instead. So do
+//! late files, which `recent` detects behind the position.
 
 use connect_api::OffsetMap;
 
@@ -18,7 +18,7 @@ const EARLIER_BEFORE: &str = "earlier_modified_before";
 const RECORDS: &str = "records";
 const COMPLETE: &str = "complete";
 
-/// How much of one file has been read.
+/// Read progress within a file.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Progress {
     pub(super) records: u64,
@@ -46,26 +46,26 @@ struct Mark {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Position {
-    /// What the passes before the current one have read.
+    /// Files read by earlier passes.
     earlier: Option<Mark>,
-    /// The time of the current pass, and the file that it has come to.
+    /// Cutoff time and current file of the current pass.
     current: Mark,
     progress: Progress,
 }
 
-/// What is to be done with a file.
+/// The action to take for a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Turn {
     Read,
-    /// It belongs to the current pass, which has read so many of its records.
+    /// The file is in the current pass. Holds the number of records read.
     ThisPass(u64),
     LaterPass,
-    /// It has appeared after its pass went by. So many of its records were read.
+    /// The file appeared after its pass. Holds the number of records read.
     Late(u64),
 }
 
 impl Position {
-    /// The time before which the files of the current pass were written.
+    /// Returns the cutoff time of the current pass.
     pub(super) fn before_ms(&self) -> i64 {
         self.current.before_ms
     }
@@ -87,7 +87,8 @@ impl Position {
         }
     }
 
-    /// The position in a file of the pass with this time. A new pass may begin only when the one before it has no file left.
+    /// Returns a position within a file of the given pass. A pass may start only after the previous
+    /// one has finished.
     pub(super) fn at(
         last: Option<&Position>,
         before_ms: i64,
@@ -106,7 +107,7 @@ impl Position {
         Position { earlier, current: Mark { before_ms, rank }, progress }
     }
 
-    /// None if it is no offset of a stream.
+    /// Returns `None` if `offset` is not a stream offset.
     pub(super) fn parse(offset: &OffsetMap, rank: impl Fn(&str) -> Rank) -> Option<Position> {
         let mark = |file: &str, before: &str| {
             Some(Mark {

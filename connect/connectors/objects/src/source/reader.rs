@@ -1,4 +1,4 @@
-//! What runs beside a task: it lists the folder, reads what is new, and waits.
+//! Background reader that periodically lists the directory and reads new files.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -20,10 +20,10 @@ use super::offsets::Offsets;
 use super::schedule::Schedule;
 use super::settings::Settings;
 
-/// How many files are opened at once. Small ones come whole then.
+/// Number of files opened concurrently. Opening a small file fetches all of it.
 const OPENED_AHEAD: usize = 16;
 
-/// The first and the longest wait after the store has failed.
+/// Initial and maximum backoff after a store error.
 const BACKOFF: Backoff = Backoff::from_millis(200, 10_000);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,7 +69,7 @@ impl Reader {
         }
     }
 
-    /// Lists the folder and reads files. Returns when the next round is due, and the status until then.
+    /// Lists the directory and reads files. Returns the next round's time and the interim status.
     async fn round(&mut self, schedule: &mut Schedule) -> Result<(Instant, Status), Failure> {
         let began = Instant::now();
         let mut listing = Listing::new(schedule.begin(began), MAX_QUEUED);
@@ -91,7 +91,7 @@ impl Reader {
             (next, Status::NoFiles(format!("the directory {folder}/ has no file for this task")))
         };
         let (link, settings) = (self.link.clone(), Arc::clone(&self.settings));
-        // Each in a task of its own, so that its request goes on while the records before it wait for a poll.
+        // Spawn each request, so that it progresses while earlier records wait for a poll.
         let open = move |due: Due| {
             let opening = OpenFile::open(link.clone(), Arc::clone(&settings), due.clone());
             let opening = AbortOnDropHandle::new(tokio::spawn(opening));

@@ -1,4 +1,4 @@
-//! Hands on the records of one file, each with its offset.
+//! Emits a file's records with their offsets.
 
 use connect_api::{ConnectError, ConnectRecord};
 
@@ -10,7 +10,7 @@ use super::reader::{Reader, Status};
 use super::settings::OnError;
 
 impl Reader {
-    /// A record is handed on when the next one was read, because the offset of a file's last record says that it is the last.
+    /// Reads one record ahead, because the last record's offset marks the file as complete.
     pub(super) async fn read(
         &mut self,
         due: &Due,
@@ -41,7 +41,7 @@ impl Reader {
         let end = end.or_else(|failure| self.tolerate(due, failure));
         progress.is_complete = end.is_ok();
         if progress.is_complete || held.is_some() {
-            // Of an empty record the worker commits only the offset.
+            // For an empty record, the worker only commits the offset.
             let place = self.offsets.advance(due, progress);
             self.batches.push(held.unwrap_or_default(), place).await?;
             if let Some(page) = self.offsets.page(due) {
@@ -51,7 +51,7 @@ impl Reader {
         end
     }
 
-    /// Decides whether the rest of a file is left out.
+    /// Decides whether to skip the rest of a file.
     fn tolerate(&self, due: &Due, failure: Failure) -> Result<(), Failure> {
         let (Failure::Content(why), file) = (&failure, &due.file.rank.path) else {
             return Err(failure);

@@ -5,9 +5,9 @@ use regex::Regex;
 
 #[derive(Debug)]
 pub(super) struct Rules {
-    /// The different topics.
+    /// The distinct topics.
     pub(super) topics: Vec<Str>,
-    /// Each with the index of its topic.
+    /// Patterns with their topic indexes.
     pub(super) expressions: Vec<(Regex, usize)>,
 }
 
@@ -15,7 +15,7 @@ pub(super) fn is_topic(name: &str) -> bool {
     !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c))
 }
 
-/// A comma begins an entry only if a topic's name and a colon follow, so that an expression may hold `{1,3}`.
+/// Splits only at commas followed by `topic:`, so that patterns may contain `{1,3}`.
 pub(super) fn parse(list: &str) -> Result<Rules, String> {
     let mut entries: Vec<(&str, String)> = Vec::new();
     for piece in list.trim_end_matches([',', ' ']).split(',') {

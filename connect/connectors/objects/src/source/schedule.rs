@@ -1,15 +1,16 @@
-//! When the folder is listed, and up to what time its files may be read.
+//! Schedules listings and computes the cutoff time for reading.
 //!
-//! A pass must not begin while files with an earlier time can still appear. The worker's clock cannot say that, for it is not the store's.
-//! But when a listing has shown a file, the store's clock is past that file's time. So a listing that begins a delay later has them all,
-//! unless an upload takes longer than that. `recent` finds such a file.
+//! A pass must not start while files with earlier timestamps can still appear. The worker's clock
+//! may differ from the store's, but a listed file proves that the store's clock has passed its
+//! timestamp. A listing one delay later therefore includes all earlier files, except slower
+//! uploads, which `recent` detects.
 
 use std::time::{Duration, Instant};
 
-/// While nothing is left to read, listing takes at most one part in so many of the time.
+/// An idle task spends at most `1 / LISTING_SHARE` of its time listing.
 const LISTING_SHARE: u32 = 10;
 
-/// What is known of the store's clock: the time of a file, and how long ago a listing has shown it.
+/// Estimate of the store's clock: a file's timestamp and when it was listed.
 #[derive(Debug, Default)]
 pub(super) struct StoreClock(Option<(i64, Instant)>);
 
@@ -32,11 +33,11 @@ pub(super) struct Schedule {
     pub(super) clock: StoreClock,
     interval: Duration,
     delay: Duration,
-    /// Only a late file can still appear that was written before this time.
+    /// Only late files can still appear with a timestamp before this.
     complete_before_ms: i64,
-    /// What that time will be, and from when on.
+    /// The next cutoff and when it takes effect.
     coming: Option<(i64, Instant)>,
-    /// Whether the last listing was one that came before its time, for files that waited.
+    /// Whether the last listing ran early because files were waiting.
     was_early: bool,
 }
 
@@ -52,7 +53,7 @@ impl Schedule {
         }
     }
 
-    /// A listing begins. Returns the time before which the files of a new pass were written.
+    /// Starts a listing and returns the cutoff time for new passes.
     pub(super) fn begin(&mut self, now: Instant) -> i64 {
         if let Some((before_ms, _)) = self.coming.take_if(|(_, from)| *from <= now) {
             self.complete_before_ms = before_ms;
@@ -60,7 +61,8 @@ impl Schedule {
         self.complete_before_ms
     }
 
-    /// The listing has ended. `newest_ms` is the time of the newest file that has to wait. Returns when the next one is due.
+    /// Ends a listing and returns when the next is due. `newest_ms` is the timestamp of the newest
+    /// waiting file.
     pub(super) fn end(&mut self, began: Instant, now: Instant, newest_ms: Option<i64>) -> Instant {
         if let Some(newest_ms) = newest_ms {
             self.coming.get_or_insert((newest_ms.saturating_add(1), now + self.delay));
@@ -85,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_folder_is_listed_twice_in_an_interval_at_most_and_seldom_if_that_takes_long() {
+    fn lists_at_most_twice_per_interval_and_less_often_when_slow() {
         let (start, seconds) = (Instant::now(), Duration::from_secs);
         let mut schedule = Schedule::new(seconds(60), seconds(5));
         let (mut now, mut times) = (start, Vec::new());

@@ -1,4 +1,4 @@
-//! Which files a task reads, and where their records go.
+//! Assigns files to tasks and target topics.
 
 use connect_api::config::{Config, ConfigProblem, Parsed};
 use connect_file_layout::Layout;
@@ -8,20 +8,20 @@ use protocol::Str;
 use super::keys;
 use super::rules::{self, Rules, is_topic};
 
-/// The folder in which a sink keeps its ledgers and the pieces of unfinished files.
+/// Directory for a sink's ledgers and the pieces of unfinished files.
 const SINK_STATE: &str = "_vltava";
 
-/// Where records go. The files of one stream are read by one task, one after the other.
+/// A destination for records. One task reads a stream's files sequentially.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Stream {
     pub(super) topic: Str,
     pub(super) partition: Option<i32>,
 }
 
-/// The place of a file in its stream.
+/// Sort key of a file within its stream.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Rank {
-    /// The offset in the name that a sink gave it, or 0.
+    /// The offset in a sink-generated file name, or 0.
     pub(super) first: i64,
     pub(super) path: String,
 }
@@ -36,7 +36,7 @@ pub(super) struct Selection {
 
 #[derive(Debug)]
 enum Names {
-    /// With `file.delim`.
+    /// The sink's layout and `file.delim`.
     OfSink(Box<Layout>, String),
     Any(Rules),
 }
@@ -78,7 +78,7 @@ impl Selection {
         }
     }
 
-    /// The stream of a file that this task reads, and the offset in its name.
+    /// Returns the file's stream and the offset in its name, if this task reads the file.
     pub(super) fn stream(&self, path: &str) -> Option<(Stream, i64)> {
         let (stream, first, number) = match &self.names {
             _ if path.split('/').any(|part| part == SINK_STATE) => return None,
@@ -89,7 +89,8 @@ impl Selection {
             Names::OfSink(layout, delimiter) => {
                 let below = path.strip_prefix(layout.topics_dir())?.trim_start_matches('/');
                 let (folder, name) = (below.split_once('/')?.0, below.rsplit_once('/')?.1);
-                // A topic's name may hold the delimiter. The folder has another name if the sink has renamed the topic.
+                // Topic names may contain the delimiter, and the directory name differs if the sink
+                // renamed the topic.
                 let beginnings = name.match_indices(delimiter).map(|(end, _)| &name[..end]);
                 let mut topics =
                     [folder].into_iter().chain(beginnings).filter(|topic| is_topic(topic));
@@ -111,7 +112,7 @@ impl Selection {
         (number % self.tasks == self.task).then_some((stream, first))
     }
 
-    /// The rank of a file that an offset names.
+    /// Returns the rank of a file referenced by an offset.
     pub(super) fn rank(&self, path: &str) -> Rank {
         Rank { first: self.stream(path).map_or(0, |(_, first)| first), path: path.to_owned() }
     }

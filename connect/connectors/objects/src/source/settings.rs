@@ -1,4 +1,4 @@
-//! The source's configuration, read and checked.
+//! Validated source configuration.
 
 use std::time::Duration;
 
@@ -67,7 +67,7 @@ impl Settings {
     }
 }
 
-/// The choice that a key names, in any letter case.
+/// Parses an enumerated value, ignoring case.
 fn choose<T: Copy, const N: usize>(
     parsed: &Parsed,
     key: &str,

@@ -1,4 +1,4 @@
-//! A source task. The reader runs beside it, so that a poll may be dropped at any time and nothing is lost.
+//! The source task. The reader runs in the background, which makes polling cancel safe.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use super::reader::{Reader, Status};
 use super::settings::Settings;
 use crate::store::Cloud;
 
-/// Longest wait of a poll.
+/// Poll timeout.
 const POLL: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Default)]
@@ -80,7 +80,7 @@ impl SourceTask for S3SourceTask {
     }
 
     fn at_end(&self) -> bool {
-        // In this order: the reader sends its last batch before it reports the end.
+        // Order matters: the reader sends its last batch before reporting the end.
         matches!(self.status(), Status::AtEnd | Status::NoFiles(_))
             && self.0.as_ref().is_some_and(|running| running.batches.is_empty())
     }

@@ -1,4 +1,4 @@
-//! What one stream has read of its small files.
+//! A stream's read progress over its small files.
 
 use std::sync::Arc;
 
@@ -36,12 +36,12 @@ impl Tracked {
         Ok(Tracked { partition, position: Some(position), recent })
     }
 
-    /// The time of the current pass.
+    /// Returns the cutoff time of the current pass.
     pub(super) fn before_ms(&self) -> i64 {
         self.position.as_ref().map_or(i64::MIN, Position::before_ms)
     }
 
-    /// What is to be done with a file of a listing. `own` is its own offset, if it has one.
+    /// Returns the action for a listed file. `own` yields its dedicated offset, if any.
     pub(super) fn turn(&mut self, file: &Listed, own: impl FnOnce() -> Option<Progress>) -> Turn {
         let Some(position) = &self.position else { return Turn::LaterPass };
         match position.turn(&file.rank, file.modified_ms) {
@@ -59,7 +59,7 @@ impl Tracked {
         }
     }
 
-    /// Fails if the listing has shown files that were never read, and that are too old to say which they are.
+    /// Fails if the listing included unread files that are too old to identify.
     pub(super) fn end_listing(&mut self) -> Result<(), ConnectError> {
         match self.recent.forgotten.end_listing() {
             0 => Ok(()),

@@ -1,4 +1,4 @@
-//! The keys of Azure Blob Storage.
+//! Azure Blob Storage configuration.
 
 use connect_api::ConnectError;
 use connect_api::config::ConfigType::{Password, String as Text};

@@ -1,11 +1,12 @@
-//! What a failed request means to the worker.
+//! Maps store errors to Connect errors.
 
 use connect_api::ConnectError;
 use object_store::Error;
 
 const MAX_CHARS: usize = 600;
 
-/// `what` follows "cannot". All that the store answers is retriable: a missing right or bucket can be added while the task waits.
+/// `what` follows "cannot". All error responses are retriable, since a missing permission or bucket
+/// can be added while the task waits.
 pub(crate) fn failure(what: &str, error: &Error) -> ConnectError {
     let message = format!("cannot {what}: {}", describe(error));
     match error {
@@ -16,7 +17,7 @@ pub(crate) fn failure(what: &str, error: &Error) -> ConnectError {
     }
 }
 
-/// Of the store's answer only the code is kept: the rest may repeat the request's headers, and with them a token or a key.
+/// Keeps only the response's error code. The rest may echo headers that contain credentials.
 fn describe(error: &Error) -> String {
     let whole = error.to_string();
     let mut text: String =

@@ -1,4 +1,4 @@
-//! The keys of Google Cloud Storage.
+//! Google Cloud Storage configuration.
 
 use std::io::Read as _;
 

@@ -16,7 +16,7 @@ const URL: &str = "store.url";
 const AUTHORITIES: &str = "store.ssl.truststore.certificates";
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// No request carries more than some MiB.
+/// Requests carry at most a few MiB.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) fn keys(cloud: Cloud) -> [ConfigKey; 5] {
@@ -57,7 +57,7 @@ pub(super) fn endpoint(parsed: &Parsed) -> Option<Url> {
     Url::parse(given(parsed, URL)?).ok()
 }
 
-/// Few attempts: the worker tries again too, and shows the reason meanwhile.
+/// Uses few attempts, because the worker also retries and reports the error meanwhile.
 pub(super) fn retries() -> RetryConfig {
     RetryConfig { max_retries: 2, retry_timeout: CONNECT_TIMEOUT, ..RetryConfig::default() }
 }

@@ -1,7 +1,7 @@
-//! From configuration keys to a client of S3, Google Cloud Storage or Azure Blob Storage.
+//! Builds S3, Google Cloud Storage and Azure Blob Storage clients from configuration.
 //!
-//! * `s3`, `gcs`, `azure`: the keys of each.
-//! * `http`: the connections, with their deadlines. `error`: what a failed request means to the worker.
+//! * `s3`, `gcs`, `azure`: store-specific keys.
+//! * `http`: connections and timeouts. `error`: error mapping.
 
 mod azure;
 mod error;
@@ -21,7 +21,7 @@ use object_store::ObjectStore;
 
 pub(crate) use self::error::failure;
 
-/// The longest that a validation waits for the store.
+/// Timeout for live validation.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,7 +70,7 @@ impl Cloud {
     }
 }
 
-/// Which bucket, and how to get in.
+/// The bucket and its credentials.
 #[derive(Clone, Debug)]
 pub(crate) struct StoreSettings {
     cloud: Cloud,
@@ -78,7 +78,7 @@ pub(crate) struct StoreSettings {
 }
 
 impl StoreSettings {
-    /// Makes a client, which has not asked anything yet. Each of its requests has a deadline.
+    /// Creates a client without sending a request. Every request has a timeout.
     pub(crate) fn open(
         &self,
         context: &ConnectorContext,
@@ -91,12 +91,13 @@ impl StoreSettings {
         })
     }
 
-    /// For `validate_live`: runs `ask` on a thread and a runtime of its own, and returns its failure as a problem of the bucket's key.
+    /// Runs `ask` on a dedicated thread and runtime for `validate_live`. Reports failures against
+    /// the bucket key.
     pub(crate) fn check_live(
         &self,
         ask: impl AsyncFnOnce(Arc<dyn ObjectStore>) -> Result<(), ConnectError> + Send,
     ) -> Vec<(String, String)> {
-        // Only a task knows the folder that such a path begins in.
+        // Only tasks know the base directory for relative paths.
         if given(&self.parsed, gcs::KEY_FILE).is_some_and(|path| Path::new(path).is_relative()) {
             return Vec::new();
         }
@@ -120,12 +121,12 @@ impl StoreSettings {
     }
 }
 
-/// An empty value is as good as none.
+/// Treats an empty value as unset.
 fn given<'a>(parsed: &'a Parsed, key: &str) -> Option<&'a str> {
     parsed.text(key).filter(|text| !text.is_empty())
 }
 
-/// A bucket, an account or a region: each becomes a part of a URL.
+/// Validates a bucket, account or region name for use in a URL.
 fn check_name(text: &str) -> Result<(), String> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
     let is_name =
@@ -135,7 +136,7 @@ fn check_name(text: &str) -> Result<(), String> {
         .ok_or_else(|| "it must be a name of letters, digits, -, . and _".to_owned())
 }
 
-/// What becomes the value of a header.
+/// Validates a value for use in an HTTP header.
 fn check_token(text: &str) -> Result<(), String> {
     let is_token = text.chars().all(|c| c.is_ascii_graphic());
     is_token.then_some(()).ok_or_else(|| "it must be ASCII without blanks".to_owned())

@@ -28,7 +28,7 @@ fn a_problem_names_its_key() {
 }
 
 #[test]
-fn the_environment_is_read_only_as_far_as_the_provider_says() {
+fn reads_only_environment_variables_of_selected_provider() {
     let names = |more: &str| {
         let settings = parse(Cloud::S3, &format!("{S3}; {more}")).unwrap();
         let variable =
@@ -44,7 +44,7 @@ fn the_environment_is_read_only_as_far_as_the_provider_says() {
 }
 
 #[test]
-fn clients_are_made_and_no_error_shows_a_secret() {
+fn creates_clients_without_leaking_secrets_in_errors() {
     let open = |cloud, pairs: &str| {
         let settings = parse(cloud, &format!("store.url=http://127.0.0.1:1; {pairs}")).unwrap();
         assert!(!format!("{settings:?}").contains("hunter2"));

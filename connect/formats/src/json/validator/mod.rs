@@ -1,4 +1,5 @@
-//! Checks documents against a JSON Schema of the drafts 4 to 2020-12. `format` and `unevaluated*` are not checked.
+//! Checks documents against a JSON Schema of the drafts 4 to 2020-12. `format` and `unevaluated*`
+//! are not checked.
 
 mod containers;
 mod patterns;
@@ -49,7 +50,8 @@ impl JsonCodec for Validator {
     }
 }
 
-/// The inner error: the value does not fit. The outer one: that cannot be decided, which `not` must not take for a misfit.
+/// The inner error is a mismatch. The outer error means undecidable, which `not` must not treat as
+/// a mismatch.
 type Verdict = Result<Result<(), FormatError>, FormatError>;
 
 const FITS: Verdict = Ok(Ok(()));

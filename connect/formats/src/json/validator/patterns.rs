@@ -1,4 +1,5 @@
-//! The regular expressions of a schema. Neither compiling nor matching can be stopped, so time is reserved for them.
+//! The regular expressions of a schema. Neither compiling nor matching can be stopped, so time is
+//! reserved for them.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -12,17 +13,17 @@ use crate::deadline;
 use crate::format::FormatError;
 use crate::limits::Allowance;
 
-/// Further ones are compiled for each use.
+/// Cache capacity. Further patterns are compiled on each use.
 const MAX_KEPT: usize = 64;
 const MAX_COMPILED_BYTES: usize = 1 << 20;
-/// For each byte of a pattern.
+/// Compile time per byte of pattern.
 const COMPILE_TIME: Duration = Duration::from_micros(100);
-/// A shorter pattern counts as so long: it can still reach [`MAX_COMPILED_BYTES`].
+/// Minimum assumed pattern length, since short patterns can also reach [`MAX_COMPILED_BYTES`].
 const LEAST_BYTES: usize = 200;
-/// For each byte of a text and each state.
+/// Match time per input byte and state.
 const MATCH_TIME: Duration = Duration::from_nanos(5);
 
-/// Not locked during a match, which would make other threads wait.
+/// Pattern cache. The lock is released while matching, to avoid blocking other threads.
 #[derive(Default)]
 pub(super) struct Patterns(Mutex<HashMap<String, Arc<Pattern>>>);
 
@@ -59,7 +60,7 @@ impl Patterns {
     }
 }
 
-/// At how many places of a pattern a search can be at once.
+/// Returns the number of states that can be active simultaneously.
 fn states(pattern: &Hir) -> usize {
     let inner = pattern.kind().subs().iter().map(states).fold(0, usize::saturating_add);
     match pattern.kind() {

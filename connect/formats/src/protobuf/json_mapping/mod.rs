@@ -16,13 +16,13 @@ use crate::deadline;
 use crate::embedded::{self, JsonCodec};
 use crate::format::{Definition, FormatError};
 
-/// For each byte of a payload and each field of a oneof: when one of its fields is read, all others are cleared.
+/// Cost per payload byte and oneof field, since reading one field clears all the others.
 const CLEARING_TIME: Duration = Duration::from_nanos(2);
 
 #[derive(Debug)]
 pub(crate) struct JsonMapping {
     file: FileDescriptor,
-    /// The number of its fields.
+    /// Field count of the largest oneof.
     widest_oneof: usize,
 }
 

@@ -1,4 +1,4 @@
-//! The entries of a map are encoded in a random order, and a key must have the same bytes each time.
+//! Sorts map entries, which are encoded in random order, to keep record keys deterministic.
 
 use protox::prost::encoding::{DecodeContext, WireType, decode_key, skip_field};
 use protox::prost_reflect::{Kind, MessageDescriptor};
@@ -6,7 +6,8 @@ use protox::prost_reflect::{Kind, MessageDescriptor};
 use crate::format::FormatError;
 use crate::varint;
 
-/// Sorts the entries of each map by their bytes. `message` was just encoded: its depth is limited, and each map is in one piece.
+/// Sorts the entries of each map by their bytes. `message` was just encoded: its depth is limited,
+/// and each map is in one piece.
 pub(super) fn sort_maps(of: &MessageDescriptor, message: &mut [u8]) -> Result<(), FormatError> {
     let (mut entries, mut at) = (Vec::new(), 0);
     while at < message.len() {

@@ -1,4 +1,4 @@
-//! From JSON to a message. A field has the name of the schema, or that in lower camel case.
+//! Parses JSON into a message. Accepts original and lowerCamelCase field names.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD_NO_PAD;

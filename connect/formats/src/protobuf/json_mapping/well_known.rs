@@ -1,4 +1,4 @@
-//! The messages of `google.protobuf` that JSON has as something else than an object of their fields.
+//! Well-known `google.protobuf` types with a special JSON representation.
 
 use jiff::Timestamp;
 use protox::prost_reflect::{DynamicMessage, Kind, MessageDescriptor, ReflectMessage as _};
@@ -44,7 +44,7 @@ pub(super) fn has_null(kind: &Kind) -> bool {
     }
 }
 
-/// The fields that JSON stands for, by their numbers. None for an ordinary message.
+/// Converts JSON to fields by number. Returns `None` for an ordinary message.
 pub(super) fn fields(
     of: &MessageDescriptor,
     json: &Json,
@@ -78,7 +78,7 @@ fn timestamp(text: &str) -> Option<(i64, i32)> {
     Some((nanos.div_euclid(NANOS.into()) as i64, nanos.rem_euclid(NANOS.into()) as i32))
 }
 
-/// From `-1.5s`.
+/// Parses a duration such as `-1.5s`.
 fn duration(text: &str) -> Option<(i64, i32)> {
     let number = text.trim().strip_suffix('s')?;
     let (seconds, fraction) = number.split_once('.').unwrap_or((number, ""));
@@ -100,7 +100,7 @@ fn camel_case(path: &str) -> String {
     letters.map(|(it, before)| if before == '_' { it.to_ascii_uppercase() } else { it }).collect()
 }
 
-/// False for an ordinary message, of which it writes nothing.
+/// Writes nothing and returns `false` for an ordinary message.
 pub(super) fn write(
     message: &DynamicMessage,
     depth: usize,

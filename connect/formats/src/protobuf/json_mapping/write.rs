@@ -1,4 +1,5 @@
-//! From a message to JSON. Fields that cannot be absent are written also when they have their default, as Confluent's proxy does.
+//! Writes a message as JSON. Like Confluent's proxy, includes default values of fields without
+//! presence.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;

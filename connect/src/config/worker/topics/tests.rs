@@ -19,7 +19,7 @@ fn kafkas_keys_name_the_topics() {
 }
 
 #[test]
-fn a_number_that_is_none_is_named() {
+fn reports_invalid_number() {
     let problem = worker(&[("offset.storage.partitions", "many")]).take_uniform_topics();
     let expected = "'offset.storage.partitions' must be a whole number, it is 'many'";
     assert_eq!(problem.unwrap_err().message, expected);

@@ -7,7 +7,7 @@ use super::super::text::{DECISIVE_BYTES, TextFormat};
 use super::{CHUNK_BYTES, MAX_LINE_BYTES, ReadError, TextReader};
 
 impl TextReader {
-    /// Reads more into the buffer. False at the end of the file.
+    /// Reads more into the buffer. Returns `false` at EOF.
     pub(super) fn fill(&mut self) -> Result<bool, ReadError> {
         if self.buffer.len() > MAX_LINE_BYTES {
             let line = self.line_number()?;
@@ -20,7 +20,7 @@ impl TextReader {
         self.buffer.truncate(old + read.as_ref().copied().unwrap_or(0));
         let read = read.map_err(|e| self.io(e))?;
         if old == 0 && read > 0 {
-            // After the read: it may have found the first bytes that there are.
+            // Check after reading, since the file may have been empty until now.
             let mut first = [0; DECISIVE_BYTES];
             let length = read_at(file, &mut first, 0).map_err(|e| self.io(e))?;
             self.format = TextFormat::of(&first[..length], self.encoding.unwrap_or(UTF_8));
@@ -29,7 +29,7 @@ impl TextReader {
         Ok(read > 0)
     }
 
-    /// Goes on to the next whole character: positions of earlier versions may be in the middle of UTF-16's line feed.
+    /// Advances to a character boundary. Older versions stored positions inside a UTF-16 line feed.
     fn align(&mut self) {
         if !self.position.is_multiple_of(self.format.unit() as u64) {
             let half = self.buffer.split_to(1);

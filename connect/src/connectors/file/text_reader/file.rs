@@ -1,4 +1,4 @@
-//! Which file is read: the one that has the name, or the rest of one that had it.
+//! Tracks the open file across renames.
 
 use std::fs::File;
 use std::io;
@@ -9,18 +9,18 @@ use super::super::identity::{Identity, Verdict};
 use super::super::look::look;
 use super::{ReadError, TextReader};
 
-/// What is to be read.
+/// The file being read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Opened {
-    /// The file that the path names.
+    /// The file currently at the path.
     Named,
-    /// The rest of a file that the path named before.
+    /// The remainder of a file previously at the path.
     Renamed,
     Missing,
 }
 
 impl TextReader {
-    /// Opens the file if it is not open, or if another one has taken its name and it holds no more lines.
+    /// Opens the file if none is open, or if the open one was replaced and is fully read.
     pub(super) fn open(&mut self) -> Result<Opened, ReadError> {
         let there = match std::fs::metadata(&self.path) {
             Ok(there) if !there.is_file() => {
@@ -68,7 +68,8 @@ impl TextReader {
         }
     }
 
-    /// Whether the open file still is what was read so far. Where it is not, the reader goes back to the start.
+    /// Returns whether the open file matches what was read. Rewinds to the start if it was
+    /// replaced.
     pub(super) fn is_same(&mut self) -> Result<bool, ReadError> {
         let Some(file) = &self.file else { return Ok(false) };
         let look = look(file, self.position, self.identity.compared(self.position));

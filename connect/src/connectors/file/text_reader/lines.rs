@@ -1,4 +1,4 @@
-//! Takes lines from what was read of a file.
+//! Splits buffered bytes into lines.
 
 use bytes::Bytes;
 use protocol::Str;
@@ -6,7 +6,7 @@ use protocol::Str;
 use super::super::look::lines_before;
 use super::{Line, ReadError, TextReader};
 
-/// How much of a file is read to number a line in a warning. Lines behind it are named by their position.
+/// Maximum bytes scanned to find a line number for a warning. Later lines are reported by position.
 const MOST_COUNTED_BYTES: u64 = 1 << 30;
 
 impl TextReader {
@@ -27,7 +27,7 @@ impl TextReader {
         }
     }
 
-    /// What is left at the end of the file as a line, though its ending is not written: for files that are finished.
+    /// Returns the unterminated last line of a finished file.
     ///
     /// # Errors
     /// As [`TextReader::read`].
@@ -41,8 +41,8 @@ impl TextReader {
         self.take(if ends { last } else { self.buffer.len() }, self.buffer.len())
     }
 
-    /// Takes bytes up to `next` as a line whose text ends at `text`. None when they are only the ending of the line before, which
-    /// was delivered without it.
+    /// Consumes bytes up to `next` as a line whose text ends at `text`. Returns `None` if they only
+    /// terminate an already delivered line.
     fn take(&mut self, text: usize, next: usize) -> Result<Option<Line>, ReadError> {
         let is_ending = text == 0 && self.ends_last_line(next);
         let mark = self.mark().min(text);
@@ -90,12 +90,12 @@ impl TextReader {
         }
     }
 
-    /// How many bytes in front of the next line are the file's byte order mark.
+    /// Returns the length of any byte order mark before the next line.
     pub(super) fn mark(&self) -> usize {
         if self.position == 0 { self.format.mark().min(self.buffer.len()) } else { 0 }
     }
 
-    /// Names the line that begins at the position.
+    /// Describes the current line's location.
     fn place(&self) -> Result<String, ReadError> {
         if self.position > MOST_COUNTED_BYTES {
             return Ok(format!("the line at byte {}", self.position));

@@ -1,4 +1,4 @@
-//! What a read came to.
+//! Read results.
 
 use std::io;
 use std::path::PathBuf;
@@ -7,7 +7,7 @@ use protocol::Str;
 
 use super::MAX_LINE_BYTES;
 
-/// Why a file cannot be followed.
+/// An error reading a file.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     #[error("cannot read {path}: {source}")]
@@ -22,24 +22,24 @@ pub enum ReadError {
     OtherEncoding { path: PathBuf, line: u64, encoding: &'static str },
 }
 
-/// A line without its ending, and where to go on after it.
+/// A line without its terminator, and the resume position.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Line {
     pub text: Str,
-    /// The position after it.
+    /// The position after the line.
     pub end: u64,
     /// The checksum of the bytes before that position.
     pub checksum: Option<u32>,
 }
 
-/// Why a read delivered no more lines.
+/// The reason a read stopped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Seen {
     /// There may be more.
     More,
-    /// The end of the file; so many bytes of a line without an ending wait there.
+    /// End of file, with the length of any unterminated line.
     End { unfinished: usize },
-    /// The end of a file that has lost its name. The next read opens the file that has the name then.
+    /// End of a renamed or deleted file. The next read reopens the path.
     Renamed,
     /// There is no such file.
     Missing,

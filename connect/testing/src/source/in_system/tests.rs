@@ -25,7 +25,7 @@ struct Queue {
     removes: Removes,
     added: Arc<AtomicUsize>,
     removed: Arc<AtomicUsize>,
-    /// Of a task.
+    /// Per-task position.
     next: usize,
 }
 
@@ -102,18 +102,18 @@ impl SourceUnderTest for Queue {
 }
 
 #[tokio::test]
-async fn a_queue_without_a_mistake_conforms() {
+async fn correct_queue_conforms() {
     check_source(&mut Queue::default()).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "things [2, 3, 4, 5] come, and Kafka lacks 1..20")]
-async fn a_thing_that_is_removed_too_early_is_found() {
+async fn detects_premature_removal() {
     check_source(&mut Queue { removes: Removes::AlsoOneMore, ..Queue::default() }).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "things [0, 1, 2, 3] come, and Kafka lacks 1..20")]
-async fn a_task_that_never_acknowledges_is_found() {
+async fn detects_missing_acknowledgement() {
     check_source(&mut Queue { removes: Removes::Nothing, ..Queue::default() }).await;
 }

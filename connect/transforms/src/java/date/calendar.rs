@@ -1,6 +1,7 @@
-//! Days since 1970-01-01 and their dates. As in Java, the calendar is the Julian before 15 October 1582.
+//! Days since 1970-01-01 and their dates. As in Java, the calendar is the Julian before 15
+//! October 1582.
 //!
-//! The sums count years from March, so that a leap day is the last day of its year. The year 0 is 1 BC.
+//! Calculations start years in March, so that the leap day comes last. Year 0 is 1 BC.
 
 const FIRST_GREGORIAN_DAY: i64 = -141_427;
 
@@ -33,7 +34,7 @@ impl Date {
         Date { year: year + month / 10, month: (month + 2) % 12 + 1, day }
     }
 
-    /// A month or a day beyond its range counts on into the next year or month.
+    /// Out-of-range months and days roll over.
     pub(super) fn days(self) -> i64 {
         let months = self.year * 12 + self.month - 3;
         let (year, month) = (months.div_euclid(12), months.rem_euclid(12));

@@ -1,7 +1,7 @@
-//! The patterns of Java's `SimpleDateFormat`, in UTC and with the names and weeks of the United States.
+//! Java's `SimpleDateFormat` patterns, in UTC and the US locale.
 //!
 //! * `calendar`: days and dates.
-//! * `write`, `read`: from milliseconds since 1970 to text, and back; `words`: the names and time zones that are read.
+//! * `write`, `read`: formatting and parsing. `words`: parsing of names and time zones.
 
 mod calendar;
 mod read;
@@ -32,7 +32,7 @@ const MONTHS: [&str; 12] = [
 const WEEKDAYS: [&str; 7] =
     ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
 
-/// Why a pattern is refused.
+/// An invalid or unsupported pattern.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum FormatError {
     #[error("the letter {0} has no meaning in a date format; put it in single quotes")]
@@ -50,7 +50,7 @@ pub(crate) enum FormatError {
 #[derive(Clone, Copy, Debug)]
 enum Part {
     Text(char),
-    /// A letter, and how often it stands in a row.
+    /// A pattern letter and its repeat count.
     Field(char, usize),
 }
 

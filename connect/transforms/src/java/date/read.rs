@@ -1,5 +1,5 @@
-//! Reads a point in time. As in Java, a field beyond its range counts on (month 13 is January of the next year), and text after the
-//! last field is passed over.
+//! Parses timestamps. As in Java, out-of-range fields roll over (month 13 is next January) and
+//! trailing text is ignored.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -10,10 +10,10 @@ use super::words::{iso_zone, one_of, zone};
 use super::{DateFormat, FormatError, MONTHS, Part, WEEKDAYS};
 use crate::times::MS_PER_DAY;
 
-/// A year of two digits is at most so many years ago.
+/// Two-digit years resolve to at most this many years ago.
 const YEARS_BACK: i64 = 80;
 
-/// What was read so far.
+/// The fields parsed so far.
 struct Fields {
     date: Date,
     has_short_year: bool,
@@ -38,7 +38,7 @@ impl DateFormat {
         })
     }
 
-    /// Milliseconds since 1970.
+    /// Parses `text` into epoch milliseconds.
     pub(crate) fn read(&self, text: &str) -> Result<i64, DataError> {
         self.check_readable().map_err(|e| DataError::new(e.to_string()))?;
         self.fields(text).and_then(Fields::resolve).ok_or_else(|| {
@@ -61,7 +61,7 @@ impl DateFormat {
         for (index, part) in self.parts.iter().enumerate() {
             text = match *part {
                 Part::Text(c) => text.strip_prefix(c)?,
-                // Only its width ends a number that another number follows at once.
+                // Adjacent numeric fields are delimited only by their width.
                 Part::Field(letter, count) if is_number(letter, count) => {
                     let is_tight = matches!(self.parts.get(index + 1), Some(Part::Field(next, count)) if is_number(*next, *count));
                     let own = if is_tight { text.get(..count)? } else { text };

@@ -12,7 +12,7 @@ fn dates_are_written_as_by_java() {
 }
 
 #[test]
-fn what_is_not_supported_is_refused() {
+fn rejects_unsupported_patterns() {
     assert_eq!(DateFormat::new("yyyy-MM-ddTHH").unwrap_err(), FormatError::Letter('T'));
     assert_eq!(DateFormat::new("'T").unwrap_err(), FormatError::Quote);
     let by_week = DateFormat::new("YYYY-MM-dd").unwrap();
@@ -23,7 +23,7 @@ proptest! {
     #![proptest_config(crate::tests::seeded())]
 
     #[test]
-    fn what_is_written_reads_back(ms in -62_135_769_600_000_i64..1 << 50) {
+    fn round_trips(ms in -62_135_769_600_000_i64..1 << 50) {
         prop_assert_eq!(iso::TIMESTAMP.read(&iso::TIMESTAMP.write(ms)), Ok(ms));
     }
 

@@ -1,4 +1,4 @@
-//! Reads names and time zones. Each function gives a number, and the text after what it has read.
+//! Parsers for names and time zones. Each returns a number and the remaining text.
 
 fn strip_word<'a>(text: &'a str, word: &str) -> Option<&'a str> {
     let (start, rest) = text.split_at_checked(word.len())?;
@@ -35,7 +35,7 @@ pub(super) fn zone(text: &str) -> Option<(i64, &str)> {
     }
 }
 
-/// Minutes ahead of UTC: a sign, hours, and minutes if something is to stand `between` them.
+/// Parses a UTC offset in minutes: a sign, hours and, if `between` is set, minutes.
 fn offset<'a>(text: &'a str, between: Option<&str>) -> Option<(i64, &'a str)> {
     let two_digits = |text: &'a str, limit: i64| {
         let (digits, rest) = text.split_at_checked(2)?;

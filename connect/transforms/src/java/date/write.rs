@@ -1,4 +1,4 @@
-//! Writes a point in time.
+//! Formats timestamps.
 
 use std::fmt::Write;
 
@@ -6,7 +6,7 @@ use super::calendar::{Date, weekday};
 use super::{DateFormat, MONTHS, Part, WEEKDAYS};
 use crate::times::MS_PER_DAY;
 
-/// A point in time, taken apart.
+/// A timestamp split into calendar fields.
 struct Moment {
     days: i64,
     date: Date,
@@ -33,7 +33,7 @@ impl DateFormat {
 }
 
 impl Moment {
-    /// A field that is no number.
+    /// Formats a non-numeric field.
     fn name(&self, letter: char, count: usize) -> Option<&'static str> {
         let sized = |name: &'static str| if count < 4 { &name[..3] } else { name };
         Some(match letter {

@@ -1,6 +1,6 @@
-//! Sets of characters.
+//! Character classes.
 
-/// As in Java without its flags for Unicode, only ASCII has letters, digits and case.
+/// A character class. As in Java without Unicode flags, letters, digits and case are ASCII-only.
 #[derive(Clone, Debug)]
 pub(super) enum Class {
     Range { first: char, last: char, ignores_case: bool },

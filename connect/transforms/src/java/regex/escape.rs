@@ -1,10 +1,10 @@
-//! Reads what stands for characters in a pattern: escapes, and classes in brackets.
+//! Parses escapes and bracketed character classes.
 
 use super::class::{Class, is_space, is_word};
 use super::parse::{Node, Parsed, Parser};
 use super::program::Anchor;
 
-/// What an escape or a place in brackets stands for.
+/// A parsed escape or class member.
 enum Item {
     Char(char),
     Class(Class),
@@ -32,7 +32,7 @@ impl Parser {
         Class::Range { first, last, ignores_case: self.flags.ignores_case }
     }
 
-    /// What follows a backslash outside brackets.
+    /// Parses an escape outside brackets.
     pub(super) fn escape(&mut self) -> Parsed<Node> {
         let ignores_case = self.flags.ignores_case;
         Ok(match self.next()? {
@@ -99,11 +99,11 @@ impl Parser {
             .ok_or_else(|| self.wrong("this is not a valid character code"))
     }
 
-    /// What follows `[`.
+    /// Parses a class after `[`.
     pub(super) fn class(&mut self) -> Parsed<Class> {
         let is_negated = self.eat("^");
         let (mut all, mut any) = (Vec::new(), Vec::new());
-        // A bracket that comes first is a character.
+        // A leading `]` is a literal.
         while (all.is_empty() && any.is_empty()) || !self.eat("]") {
             if self.eat("&&") {
                 all.push(std::mem::take(&mut any));

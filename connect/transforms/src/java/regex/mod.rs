@@ -1,11 +1,11 @@
 //! Java's regular expressions, for short texts such as the names of topics.
 //!
-//! People's configurations use look-around, possessive quantifiers and Java's own escapes, which an engine without backtracking
-//! does not have. This one backtracks as Java's does, within a limit.
+//! Existing configurations use lookaround, possessive quantifiers and Java escapes, which
+//! non-backtracking engines lack. This engine backtracks like Java's, with a step limit.
 //!
-//! * `parse`, `escape`, `class`: from a pattern to a tree, and the sets of characters in it.
-//! * `program`, `run`: from the tree to instructions, and what carries them out.
-//! * `replacement`: what takes the place of a match.
+//! * `parse`, `escape`, `class`: the parser and character classes.
+//! * `program`, `run`: the compiler and interpreter.
+//! * `replacement`: replacement strings.
 
 mod class;
 mod escape;
@@ -22,7 +22,7 @@ use self::program::Program;
 pub(crate) use self::replacement::Replacement;
 use self::run::{MAX_STEPS, Run};
 
-/// Why a pattern or a replacement is refused.
+/// An invalid or unsupported pattern or replacement.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PatternError {
     #[error("the regular expression is wrong at character {at}: {why}")]
@@ -35,7 +35,7 @@ pub enum PatternError {
     Replacement(&'static str),
 }
 
-/// A match was given up.
+/// Matching exceeded the step limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the regular expression needs more than {MAX_STEPS} steps; avoid repeats in repeats, as in (a+)+"
@@ -58,16 +58,16 @@ pub struct Regex {
 
 impl Regex {
     /// # Errors
-    /// When Java would refuse the pattern, or it has what this engine does not.
+    /// If the pattern is invalid in Java or uses an unsupported feature.
     pub fn new(pattern: &str) -> Result<Regex, PatternError> {
         let (tree, groups) = parse::parse(pattern)?;
         Ok(Regex { program: Program::new(&tree, groups.len())?, groups })
     }
 
-    /// Whether the whole text matches.
+    /// Returns whether the whole text matches.
     ///
     /// # Errors
-    /// When that takes too long to decide.
+    /// If matching exceeds the step limit.
     pub fn matches(&self, text: &str) -> Result<bool, TooManySteps> {
         let text: Vec<char> = text.chars().collect();
         Ok(Run::new(&self.program, &text).match_at(0, 0, Some(text.len()))?.is_some())

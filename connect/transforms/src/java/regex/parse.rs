@@ -7,7 +7,7 @@ use super::class::{Class, ends_line};
 use super::program::{Anchor, Inner};
 
 const MAX_PATTERN_BYTES: usize = 16 * 1024;
-/// Most groups and classes in each other: each takes frames of the stack.
+/// Maximum nesting of groups and classes, which bounds recursion.
 const MAX_DEPTH: usize = 50;
 
 #[derive(Debug)]
@@ -69,14 +69,14 @@ impl Parser {
         Ok(c)
     }
 
-    /// Passes over an ASCII text, if it comes next.
+    /// Consumes the ASCII `text` if it comes next.
     pub(super) fn eat(&mut self, text: &str) -> bool {
         let comes = text.chars().enumerate().all(|(ahead, c)| self.peek(ahead) == Some(c));
         self.at += if comes { text.len() } else { 0 };
         comes
     }
 
-    /// The text up to `end`, which is passed over.
+    /// Returns the text up to `end` and consumes `end`.
     pub(super) fn until(&mut self, end: char) -> Parsed<String> {
         std::iter::repeat_with(|| self.next()).take_while(|c| *c != Ok(end)).collect()
     }
@@ -112,7 +112,7 @@ impl Parser {
         }
     }
 
-    /// None for what only sets flags.
+    /// Returns `None` for a group that only sets flags.
     fn atom(&mut self) -> Parsed<Option<Node>> {
         Ok(Some(match self.next()? {
             '(' => return self.nested(Parser::group),

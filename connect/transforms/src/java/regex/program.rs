@@ -1,4 +1,4 @@
-//! The instructions that a pattern becomes.
+//! Compiles patterns to instructions.
 
 use std::sync::Arc;
 
@@ -6,25 +6,25 @@ use super::PatternError;
 use super::class::Class;
 use super::parse::Node;
 
-/// Most parts of a pattern, with counted repeats written out.
+/// Maximum number of nodes after expanding counted repetitions.
 const MAX_NODES: usize = 50_000;
 
-/// A place between characters.
+/// A zero-width position assertion.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Anchor {
     Start,
     End,
-    /// The end, or before a line's ending that is the last of the text.
+    /// The end of the text, or before its final line terminator.
     LastLineEnd,
     /// Whether a word begins or ends here.
     Boundary(bool),
 }
 
-/// A part that is matched by itself: once it has matched, no other way through it is tried.
+/// An atomic subpattern, which is not backtracked into after it matches.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Inner {
     Atomic,
-    /// Whether it must match, or must not.
+    /// A positive or negative lookahead.
     Ahead(bool),
     Behind(bool),
 }
@@ -47,25 +47,25 @@ pub(super) enum Step {
         group: usize,
         ignores_case: bool,
     },
-    /// Goes on at `first`, and at `second` if that fails.
+    /// Continues at `first`, backtracking to `second`.
     Fork {
         first: usize,
         second: usize,
     },
     Jump(usize),
-    /// Notes the place in a slot.
+    /// Saves the position in a slot.
     Mark(usize),
-    /// Ends a group that began at the place in a slot.
+    /// Ends a group whose start is saved in a slot.
     Capture {
         group: usize,
         slot: usize,
     },
-    /// Repeats from `to`, unless nothing was matched since the place in a slot.
+    /// Loops to `to`, unless nothing matched since the saved position.
     Again {
         slot: usize,
         to: usize,
     },
-    /// The steps that follow, up to their `Done`; then goes on at `after`.
+    /// Runs the following steps up to their `Done`, then continues at `after`.
     Inner {
         inner: Inner,
         after: usize,
@@ -77,7 +77,7 @@ pub(super) enum Step {
 pub(super) struct Program {
     pub steps: Vec<Step>,
     pub groups: usize,
-    /// Places in the text that are noted: the start and end of each group, and then those of `Mark`.
+    /// Number of position slots: each group's start and end, then those for `Mark`.
     pub slots: usize,
     nodes: usize,
 }
@@ -90,13 +90,13 @@ impl Program {
         Ok(program)
     }
 
-    /// Keeps the place of a step whose target is not known yet.
+    /// Reserves a step whose target is not known yet.
     fn gap(&mut self) -> usize {
         self.steps.push(Step::Done);
         self.steps.len() - 1
     }
 
-    /// Adds a node whose start is noted; returns the slot of that.
+    /// Compiles a node that saves its start position, and returns the slot.
     fn marked(&mut self, node: &Node) -> Result<usize, PatternError> {
         let slot = self.slots;
         self.slots += 1;

@@ -1,4 +1,4 @@
-//! What takes the place of a match: text with `$1` and `${name}` for groups, and `\` before a character that is meant as it is.
+//! Replacement strings, with `$1` and `${name}` for groups and `\` for escaping.
 
 use std::iter::Peekable;
 use std::str::Chars;
@@ -41,7 +41,7 @@ impl Replacement {
     }
 }
 
-/// The group after a `$`. A number has as many digits as still name a group.
+/// Parses the group after `$`, using the longest valid group number.
 fn group(chars: &mut Peekable<Chars>, regex: &Regex) -> Option<usize> {
     if chars.next_if_eq(&'{').is_some() {
         let name: String = std::iter::from_fn(|| chars.next_if(|c| *c != '}')).collect();

@@ -1,22 +1,22 @@
-//! Carries out a program on a text, and backtracks where it fails.
+//! The backtracking interpreter.
 
 use super::TooManySteps;
 use super::class::{ends_line, is_word};
 use super::program::{Anchor, Inner, Program, Step};
 
-/// Most steps for one text. It bounds the memory too: a step notes at most two things.
+/// Step limit per text. Also bounds memory, since a step saves at most two entries.
 pub(super) const MAX_STEPS: u32 = 1_000_000;
 
 pub(super) struct Run<'a> {
     program: &'a Program,
     text: &'a [char],
     slots: Vec<Option<usize>>,
-    /// What the slots held before each change.
+    /// Undo log of slot changes.
     changes: Vec<(usize, Option<usize>)>,
     steps: u32,
 }
 
-/// The step and the place in the text at which to go on.
+/// The next step and text position.
 type Next = (usize, usize);
 
 impl<'a> Run<'a> {
@@ -24,7 +24,7 @@ impl<'a> Run<'a> {
         Run { program, text, slots: vec![None; program.slots], changes: Vec::new(), steps: 0 }
     }
 
-    /// What a group has matched.
+    /// Returns a group's matched text.
     pub(super) fn group(&self, group: usize) -> Option<&'a [char]> {
         if group >= self.program.groups {
             return None;
@@ -32,8 +32,8 @@ impl<'a> Run<'a> {
         self.text.get(self.slots[2 * group]?..self.slots[2 * group + 1]?)
     }
 
-    /// Matches from `step` and the place `at`, up to the place `end` if one is given. Returns where the match ends; without one the
-    /// slots are as before.
+    /// Matches from `step` at position `at`, up to `end` if given. Returns the end of the match, or
+    /// restores the slots on failure.
     pub(super) fn match_at(
         &mut self,
         step: usize,
@@ -67,7 +67,7 @@ impl<'a> Run<'a> {
         Ok(None)
     }
 
-    /// A step that has one way to go on, or none.
+    /// Executes a non-branching step.
     fn simple(&mut self, step: usize, at: usize) -> Option<Next> {
         let length = match self.program.steps[step] {
             Step::One(ref class) => class.has(*self.text.get(at)?).then_some(1)?,
@@ -96,7 +96,7 @@ impl<'a> Run<'a> {
         Some((step + 1, at + length))
     }
 
-    /// The place at which to go on after a part that is matched by itself.
+    /// Matches an atomic subpattern and returns the position to continue from.
     fn inner(
         &mut self,
         inner: Inner,

@@ -47,7 +47,7 @@ proptest! {
     }
 
     #[test]
-    fn a_match_replaced_by_itself_changes_nothing(
+    fn identity_replacement_changes_nothing(
         pattern in r"[aé1().|*+?^$<=!{},\[\]\\-]{0,8}",
         text in "[aé1\n]{0,6}",
     ) {

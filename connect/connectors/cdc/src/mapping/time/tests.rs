@@ -3,7 +3,7 @@ use proptest::prelude::*;
 use super::*;
 
 #[test]
-fn the_ends_of_the_ranges_are_read() {
+fn parses_range_boundaries() {
     assert_eq!(read_date("0001-12-31 BC"), read_date("0001-01-01").map(|day| day - 1));
     assert_eq!(read_date("0000-00-00"), None);
     assert_eq!(read_time("-838:59:59.5"), Some(-3_020_399_500_000));
@@ -22,7 +22,7 @@ proptest! {
     }
 
     #[test]
-    fn text_with_letters_is_no_timestamp(text in "[0-9]{1,11}-[0-9]{1,3}-[0-9]{1,11} -?[0-9]{1,11}:[0-9]{1,11}:[0-9.]{1,12}") {
+    fn rejects_timestamp_with_letters(text in "[0-9]{1,11}-[0-9]{1,3}-[0-9]{1,11} -?[0-9]{1,11}:[0-9]{1,11}:[0-9.]{1,12}") {
         read_timestamp(&text);
         prop_assert_eq!(read_timestamp(&format!("{text}x")), None);
     }

@@ -44,7 +44,8 @@ pub(super) fn creation(
     Ok(created)
 }
 
-/// If the log is to be read: checks that the server has the place, and gives it with the time at which its file was created.
+/// If the log is to be read: checks that the server has the place, and gives it with the time at
+/// which its file was created.
 pub(in crate::mysql) async fn check(
     settings: &Settings,
     options: &Options,

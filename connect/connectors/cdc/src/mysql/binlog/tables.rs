@@ -70,7 +70,8 @@ impl<'a> Tables<'a> {
         self.settings.selection.has_table(name)
     }
 
-    /// The log does not describe a table that is truncated, so the catalog has to. None if there is to be no record.
+    /// The log does not describe a table that is truncated, so the catalog has to. None if there is
+    /// to be no record.
     pub(super) async fn truncated(&self, mut name: TableName) -> Result<Option<Captured>, Failure> {
         if self.settings.skipped.contains(&Operation::Truncate) || !self.is_captured(&name)? {
             return Ok(None);

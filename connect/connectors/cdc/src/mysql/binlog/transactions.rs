@@ -135,7 +135,8 @@ impl<'a> Transactions<'a> {
         self.end.saturating_sub(header.event_size().into())
     }
 
-    /// A replica cannot ask for a place beyond 4 GiB. There, the steps go on from the last place before it.
+    /// A replica cannot ask for a place beyond 4 GiB. There, the steps go on from the last place
+    /// before it.
     fn move_to(&self, pos: u64, output: &mut Output) {
         if pos <= u32::MAX.into() {
             output.move_to(Place::Binlog {

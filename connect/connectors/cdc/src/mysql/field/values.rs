@@ -41,7 +41,8 @@ impl Field {
         }
     }
 
-    /// Takes days for a date, else microseconds. A date with zeros is none; it becomes null or, in a required column, 1970.
+    /// Takes days for a date, else microseconds. A date with zeros is none; it becomes null or, in
+    /// a required column, 1970.
     pub(in crate::mysql) fn time(&self, form: &Form, number: Option<i64>) -> Option<Value> {
         let Some(number) = number.or(self.is_required.then_some(0)) else {
             return Some(Value::Null);

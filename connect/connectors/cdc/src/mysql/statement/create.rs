@@ -1,4 +1,5 @@
-//! `CREATE TABLE ... SELECT`. Where the server logs its rows, it logs the statement without the query.
+//! `CREATE TABLE ... SELECT`. Where the server logs its rows, it logs the statement without the
+//! query.
 
 use super::words::{Token, Words};
 use crate::selection::TableName;

@@ -47,7 +47,8 @@ impl Token<'_> {
 pub(super) struct Words<'a>(pub(super) &'a str, pub(super) u64);
 
 impl<'a> Words<'a> {
-    /// The server runs what is in `/*!80000 ... */`. Where it is too old for that, it logs a plain comment.
+    /// The server runs what is in `/*!80000 ... */`. Where it is too old for that, it logs a plain
+    /// comment.
     fn skip_blanks(&mut self) {
         loop {
             self.0 = self.0.trim_start();
@@ -94,7 +95,8 @@ impl<'a> Words<'a> {
         }
     }
 
-    /// What is before and after the closing quote. A backslash escapes a quote in a text, and not in a name.
+    /// What is before and after the closing quote. A backslash escapes a quote in a text, and not
+    /// in a name.
     fn split_at_quote(self, rest: &'a str, quote: char) -> Option<(&'a str, &'a str)> {
         let is_name = quote == '`' || quote == '"' && self.1 & ANSI_QUOTES != 0;
         let has_escapes = !is_name && self.1 & NO_BACKSLASH_ESCAPES == 0;

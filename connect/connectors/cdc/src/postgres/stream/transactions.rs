@@ -16,7 +16,8 @@ use crate::postgres::wire::Connection;
 use crate::postgres::{self, Options, catalog, key};
 use crate::settings::Settings;
 
-/// The server describes a table once for each connection, so a new connection is the way to forget those that were dropped.
+/// The server describes a table once for each connection, so a new connection is the way to forget
+/// those that were dropped.
 const MAX_RELATIONS: usize = 100_000;
 
 pub(super) struct Transactions<'a> {

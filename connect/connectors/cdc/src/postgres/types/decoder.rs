@@ -7,7 +7,8 @@ use crate::mapping::time::{self, Unit};
 use crate::mapping::{self, Binary, Decimal};
 use crate::postgres::text::{self, Interval};
 
-/// What PostgreSQL's JDBC driver, and so Debezium, has for the timestamps `infinity` and `-infinity`.
+/// What PostgreSQL's JDBC driver, and so Debezium, has for the timestamps `infinity` and
+/// `-infinity`.
 const INFINITY: i64 = 9_223_372_036_825_200_000;
 const MINUS_INFINITY: i64 = -9_223_372_036_832_400_000;
 

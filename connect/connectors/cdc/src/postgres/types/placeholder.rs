@@ -7,7 +7,8 @@ use super::Decoder;
 use crate::mapping::{Binary, Decimal};
 
 impl Decoder {
-    /// What stands for an unchanged value that the server does not send. Null where the type has no room for it.
+    /// What stands for an unchanged value that the server does not send. Null where the type has no
+    /// room for it.
     pub(in crate::postgres) fn placeholder(&self, bytes: &[u8]) -> Value {
         let text = Value::string(&String::from_utf8_lossy(bytes));
         let each =

@@ -44,8 +44,8 @@ impl SourceUnderTest for Capture {
     }
 }
 
-/// The checks expect the same records each time. So a task without an offset begins at this one, values lose the time of reading,
-/// and the offsets of tables are left out.
+/// The checks expect the same records each time. So a task without an offset begins at this one,
+/// values lose the time of reading, and the offsets of tables are left out.
 #[derive(Debug)]
 struct Fitted<T>(T, OffsetMap);
 

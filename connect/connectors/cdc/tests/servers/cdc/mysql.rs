@@ -44,7 +44,8 @@ fn what_is_not_supported_fails_the_task(engine: Engine) {
     }
 }
 
-/// The log has a rollback only if the transaction has done something that cannot be undone. With GTIDs, MySQL refuses such a one.
+/// The log has a rollback only if the transaction has done something that cannot be undone. With
+/// GTIDs, MySQL refuses such a one.
 #[test]
 fn only_a_rollback_of_captured_rows_fails_the_task() {
     let (db, _turn) = shared(Engine::MariaDb);

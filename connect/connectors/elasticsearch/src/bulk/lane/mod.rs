@@ -1,4 +1,5 @@
-//! A queue of writes of which one request is in flight at a time. It does no I/O and reads no clock.
+//! A queue of writes of which one request is in flight at a time. It does no I/O and reads no
+//! clock.
 
 mod answers;
 

@@ -1,4 +1,5 @@
-//! Offsets below their documents' versions: a record that comes again is not reported, and any other is.
+//! Offsets below their documents' versions: a record that comes again is not reported, and any
+//! other is.
 
 use connect_api::{SinkOffsets, TopicPartition};
 use proptest::prelude::*;
@@ -17,8 +18,8 @@ fn at(offset: i64) -> SinkOffsets {
     [(TopicPartition::new("T", 2), offset)].into()
 }
 
-/// Writes the offsets below `end` over three documents with these versions, while requests fail and commits come at random. Gives the
-/// offsets that are reported.
+/// Writes the offsets below `end` over three documents with these versions, while requests fail and
+/// commits come at random. Gives the offsets that are reported.
 fn run(seed: u64, mut versions: [i64; 3], end: i64) -> Vec<i64> {
     let (mut random, mut now) = (fastrand::Rng::with_seed(seed), Instant::now());
     let (mut lane, mut unwritten) = (Lane::new(LIMITS, 0), Unwritten::new(LIMITS.conflict_bytes));
@@ -105,7 +106,8 @@ proptest! {
         prop_assert_eq!(run(seed, [0, 1, 2].map(|n| 3 * rounds[n] + n as i64), 30), [0; 0]);
     }
 
-    /// The last record of the first document is at 27; the partition ends before the version, or has other keys there.
+    /// The last record of the first document is at 27; the partition ends before the version, or
+    /// has other keys there.
     #[test]
     fn a_version_from_elsewhere_is_reported(seed: u64, version in 28..33i64) {
         let reported = run(seed, [version, 1, 29], 30);

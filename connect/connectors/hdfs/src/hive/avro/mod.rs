@@ -1,4 +1,5 @@
-//! The Avro schema by which Hive reads all files of a table: that of the table so far, merged with that of a new file.
+//! The Avro schema by which Hive reads all files of a table: that of the table so far, merged with
+//! that of a new file.
 
 mod fields;
 mod names;
@@ -17,7 +18,8 @@ use super::types::{is_wider, widest_decimal};
 
 const WIDENING: [&[&str]; 2] = [&["int", "long"], &["float", "double"]];
 
-/// `file` without the fields for which `is_left_out` holds, merged into `table`. `None` if one of them is no schema of a record.
+/// `file` without the fields for which `is_left_out` holds, merged into `table`. `None` if one of
+/// them is no schema of a record.
 pub(super) fn merged(
     table: Option<&str>,
     file: &str,

@@ -1,4 +1,5 @@
-//! Avro defines a named type once and then uses its name. Schemas are merged with a definition at each use.
+//! Avro defines a named type once and then uses its name. Schemas are merged with a definition at
+//! each use.
 
 use std::collections::HashMap;
 
@@ -73,7 +74,8 @@ fn expand(
     Some(())
 }
 
-/// Hive refuses a whole table for one decimal with more digits than it has. Where the scale alone is too much, the column has bytes.
+/// Hive refuses a whole table for one decimal with more digits than it has. Where the scale alone
+/// is too much, the column has bytes.
 fn limit_decimal(schema: &mut Json) {
     let most = u64::from(MAX_DECIMAL_DIGITS);
     if schema.get("scale").is_some_and(|scale| scale.as_u64().is_none_or(|scale| scale > most)) {
@@ -87,7 +89,8 @@ fn limit_decimal(schema: &mut Json) {
 pub(super) fn define_once(schema: &mut Json, defined: &mut HashMap<String, Json>) {
     while let Some(name) = schema["name"].as_str().map(str::to_owned) {
         match defined.get(&name) {
-            // Structs without a name are numbered in each file anew, so two of them may have one name.
+            // Structs without a name are numbered in each file anew, so two of them may have one
+            // name.
             Some(first) if *first != *schema && schema["type"] == "record" => {
                 schema["name"] = format!("{name}_").into();
             }

@@ -58,7 +58,8 @@ impl Metastore {
     ) -> Result<Option<String>, Failure> {
         const INVALID_OPERATION: i16 = 1;
         let arguments = Struct::default().with(1, database).with(2, name).with(3, table);
-        // With a cascade, the partitions get the columns too: Hive reads files by those of their partition.
+        // With a cascade, the partitions get the columns too: Hive reads files by those of their
+        // partition.
         let altered =
             self.0.call("alter_table_with_cascade", arguments.with(4, true), INVALID_OPERATION);
         Ok(altered.await?.err())

@@ -1,4 +1,5 @@
-//! Thrift's binary protocol, without a schema: what was read is written back as it was, whatever fields a server has.
+//! Thrift's binary protocol, without a schema: what was read is written back as it was, whatever
+//! fields a server has.
 
 mod reading;
 #[cfg(test)]

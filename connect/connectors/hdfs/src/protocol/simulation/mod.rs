@@ -1,5 +1,5 @@
-//! Tasks write one partition while they are killed, frozen and replaced, requests and answers are lost or late, and the topic is created
-//! again. A seed decides everything.
+//! Tasks write one partition while they are killed, frozen and replaced, requests and answers are
+//! lost or late, and the topic is created again. A seed decides everything.
 
 mod name_node;
 mod task;
@@ -9,7 +9,8 @@ use world::World;
 
 const SEEDS: u64 = 300;
 
-/// A mistake that the protocol could have. Each is planted by changing what a request does, or what a task is given.
+/// A mistake that the protocol could have. Each is planted by changing what a request does, or what
+/// a task is given.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Bug {
     /// A commit renames the token whatever its name.

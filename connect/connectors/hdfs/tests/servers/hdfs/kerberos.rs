@@ -1,4 +1,5 @@
-//! A name service of two NameNodes that asks for Kerberos and encrypts. The library reads `KRB5_CONFIG`, so the worker is a process.
+//! A name service of two NameNodes that asks for Kerberos and encrypts. The library reads
+//! `KRB5_CONFIG`, so the worker is a process.
 
 use std::net::SocketAddr;
 use std::process::Command;

@@ -1,4 +1,5 @@
-//! `server` and `metastore` start the servers. `task` drives a task as a worker does, and `files` looks into HDFS.
+//! `server` and `metastore` start the servers. `task` drives a task as a worker does, and `files`
+//! looks into HDFS.
 
 mod commits;
 mod confluent;

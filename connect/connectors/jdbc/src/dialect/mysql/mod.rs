@@ -60,7 +60,8 @@ impl Dialect for MySql {
                 let scale = declared.map_or(MAX_SCALE, |(_, scale)| scale.clamp(0, MAX_SCALE));
                 return Some(format!("DECIMAL(65,{scale})"));
             }
-            // The usual collations would make one row of the keys `a`, `A` and `a `. Each server reads only the comment that is meant for it.
+            // The usual collations would make one row of the keys `a`, `A` and `a `. Each server
+            // reads only the comment that is meant for it.
             SqlType::Text if is_key => {
                 "VARCHAR(256) CHARACTER SET utf8mb4 COLLATE /*!80017 utf8mb4_0900_bin */ /*M! utf8mb4_nopad_bin */"
             }

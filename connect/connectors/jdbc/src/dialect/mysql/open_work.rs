@@ -1,7 +1,9 @@
-//! Which statements run and which transactions have written. Both lists need the `PROCESS` privilege.
+//! Which statements run and which transactions have written. Both lists need the `PROCESS`
+//! privilege.
 //!
-//! A statement takes its time and its numbers before InnoDB knows of a transaction, so the statements count first. The transactions are
-//! read from InnoDB's status, because `INNODB_TRX` shows a copy, which is never renewed while somebody reads it ten times a second.
+//! A statement takes its time and its numbers before InnoDB knows of a transaction, so the
+//! statements count first. The transactions are read from InnoDB's status, because `INNODB_TRX`
+//! shows a copy, which is never renewed while somebody reads it ten times a second.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -13,13 +15,15 @@ use super::session::failure;
 use crate::dialect::{OpenWork, READER, Watch, on_replica};
 use crate::error::Failure;
 
-/// Leaves out the queries of sources and of `mysqldump`, and those that the second parameter matches.
+/// Leaves out the queries of sources and of `mysqldump`, and those that the second parameter
+/// matches.
 const STATEMENTS: &str = "
     SELECT ID, TIME FROM information_schema.PROCESSLIST
     WHERE ID <> CONNECTION_ID() AND (COMMAND IN ('Query', 'Execute', 'Bulk_execute') OR INFO IS NOT NULL)
       AND (INFO IS NULL OR NOT (INFO LIKE ? OR LOWER(INFO) LIKE ? OR INFO LIKE 'SELECT /*!40001 SQL_NO_CACHE */%'))";
 
-/// MySQL shows a transaction that has not written with a number from here on, and MariaDB with an address.
+/// MySQL shows a transaction that has not written with a number from here on, and MariaDB with an
+/// address.
 const FIRST_READ_ONLY_ID: u64 = 1 << 48;
 
 pub(super) async fn list(conn: &mut Conn, watch: Watch) -> Result<OpenWork, Failure> {
@@ -46,7 +50,8 @@ pub(super) async fn list(conn: &mut Conn, watch: Watch) -> Result<OpenWork, Fail
     Ok(OpenWork { running: running.collect(), held })
 }
 
-/// The transactions that have written; none when the list is not whole. The status quotes statements, whose text can only add to these.
+/// The transactions that have written; none when the list is not whole. The status quotes
+/// statements, whose text can only add to these.
 fn writers(status: &str) -> Option<BTreeSet<String>> {
     let (_, list) = status.split_once("LIST OF TRANSACTIONS FOR EACH SESSION:")?;
     if status.contains("... truncated...\n") || !list.contains("END OF INNODB MONITOR OUTPUT") {

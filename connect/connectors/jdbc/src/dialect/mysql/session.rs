@@ -12,13 +12,15 @@ use crate::dialect::{Answer, KEEPALIVE, MAX_STATEMENTS, OpenWork, Purpose, Rows,
 use crate::error::Failure;
 use crate::url::Url;
 
-/// The server waits for a paused task for an hour, not a minute; and no query sees what is not committed.
+/// The server waits for a paused task for an hour, not a minute; and no query sees what is not
+/// committed.
 const READING: [&str; 2] = [
     "SET autocommit = 1, net_write_timeout = 3600",
     "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED",
 ];
 
-/// A value that does not fit is an error, and is not cut off; and the key 0 is not replaced by the next number.
+/// A value that does not fit is an error, and is not cut off; and the key 0 is not replaced by the
+/// next number.
 const WRITING: [&str; 1] = [
     "SET sql_mode = CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'STRICT_ALL_TABLES', 'NO_AUTO_VALUE_ON_ZERO')",
 ];
@@ -91,7 +93,8 @@ pub(super) fn failure(error: Error) -> Failure {
     let Error::Server(server) = error else { return Failure::Passing(error.to_string()) };
     match (server.code, server.state.get(..2)) {
         (1146, _) => Failure::NoTable(server.message),
-        // Cut off, no default, not of the column's type or character set, a check; data, constraints, a trigger's signal.
+        // Cut off, no default, not of the column's type or character set, a check; data,
+        // constraints, a trigger's signal.
         (1265 | 1364 | 1366 | 3819 | 3988, _) | (_, Some("22" | "23" | "45")) => {
             Failure::Row(server.message)
         }

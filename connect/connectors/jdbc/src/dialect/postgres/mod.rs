@@ -40,7 +40,8 @@ impl Dialect for Postgres {
 
     fn readable(&self, expression: String, type_: SqlType) -> String {
         match type_ {
-            // The type's own output. A cast would cut the spaces off a `char(n)`, and add a mask to an `inet`.
+            // The type's own output. A cast would cut the spaces off a `char(n)`, and add a mask to
+            // an `inet`.
             SqlType::Text => {
                 format!("CASE WHEN num_nulls({expression}) = 0 THEN format('%s', {expression}) END")
             }

@@ -1,16 +1,18 @@
 //! Which transactions are open, from views that every user may read.
 //!
-//! A transaction gets its id only when it first writes, after it has taken a number or the time. So snapshots and `backend_xid` show
-//! too little, and the *virtual* ids of `pg_locks` are used, which a transaction has from its beginning:
+//! A transaction gets its id only when it first writes, after it has taken a number or the time. So
+//! snapshots and `backend_xid` show too little, and the *virtual* ids of `pg_locks` are used, which
+//! a transaction has from its beginning:
 //! * who takes a number holds a `RowExclusiveLock` on the sequence from then to its end;
-//! * `now()` is the time of `BEGIN`, so that for timestamps each transaction counts, also one that has only read so far.
+//! * `now()` is the time of `BEGIN`, so that for timestamps each transaction counts, also one that
+//!   has only read so far.
 
 use crate::cell::Cell;
 use crate::dialect::{OpenWork, READER, Session, Watch, on_replica};
 use crate::error::Failure;
 
-/// Leaves out other databases, the server's own processes, and programs that only read. A process that `pg_stat_activity` does not
-/// show yet stays in.
+/// Leaves out other databases, the server's own processes, and programs that only read. A process
+/// that `pg_stat_activity` does not show yet stays in.
 const RUNNING: &str = "
     SELECT DISTINCT 'process ' || l.pid || ' (transaction ' || l.virtualtransaction || ')' FROM pg_locks l
     WHERE l.pid <> pg_backend_pid()

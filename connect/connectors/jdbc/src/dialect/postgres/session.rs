@@ -17,7 +17,8 @@ use crate::dialect::{
 use crate::error::Failure;
 use crate::url::{TlsMode, Url};
 
-/// For each column of a table: its name, whether it is `NOT NULL`, and whether a sequence numbers it.
+/// For each column of a table: its name, whether it is `NOT NULL`, and whether a sequence numbers
+/// it.
 const ATTRIBUTES: &str = "
     SELECT a.attname::text, a.attnotnull, a.attidentity <> '' OR coalesce(pg_get_expr(d.adbin, d.adrelid) LIKE 'nextval(%', false)
     FROM pg_attribute a LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
@@ -65,7 +66,8 @@ pub(super) async fn connect(url: &Url, purpose: Purpose) -> Result<Box<dyn Sessi
 
 impl Session for Connection {
     fn run<'a>(&'a mut self, sql: &'a str) -> Answer<'a, ()> {
-        // A prepared statement keeps the types that its columns had, and those can change between two transactions.
+        // A prepared statement keeps the types that its columns had, and those can change between
+        // two transactions.
         self.statements.clear();
         Box::pin(async move { self.client.batch_execute(sql).await.map_err(failure) })
     }
@@ -140,7 +142,8 @@ fn failure(error: tokio_postgres::Error) -> Failure {
         ("42P01", _) => Failure::NoTable(message),
         // A sequence is used up.
         ("2200H", _) => Failure::Passing(message),
-        // A value is too large for its index. The server has the same code for taking no more writes at all.
+        // A value is too large for its index. The server has the same code for taking no more
+        // writes at all.
         ("54000", _) if server.table().is_some() || message.starts_with("index row") => {
             Failure::Row(message)
         }

@@ -1,5 +1,5 @@
-//! Cells on PostgreSQL's wire. Results are binary. Parameters are text, so that the server reads a string as whatever its column
-//! is: a UUID, JSON, an enum.
+//! Cells on PostgreSQL's wire. Results are binary. Parameters are text, so that the server reads a
+//! string as whatever its column is: a UUID, JSON, an enum.
 
 use std::error::Error;
 use std::fmt::Write;
@@ -41,7 +41,8 @@ pub(super) fn column(column: &tokio_postgres::Column) -> Column {
     Column { name: column.name().to_owned(), type_, nullable: true, numbered: false }
 }
 
-/// After 4 is taken off, the upper half is the precision and the lowest 11 bits are the scale, with a sign.
+/// After 4 is taken off, the upper half is the precision and the lowest 11 bits are the scale, with
+/// a sign.
 fn precision_and_scale(modifier: i32) -> Option<(i32, i32)> {
     (modifier >= 4).then(|| ((modifier - 4) >> 16, (modifier - 4) << 21 >> 21))
 }

@@ -1,4 +1,5 @@
-//! Reads the socket for the library: it gets the frames, and the consumer gets the messages that were in them.
+//! Reads the socket for the library: it gets the frames, and the consumer gets the messages that
+//! were in them.
 
 #[cfg(test)]
 mod tests;
@@ -66,7 +67,8 @@ impl<R: AsyncRead + Unpin> AsyncRead for Inbound<R> {
     ) -> Poll<io::Result<()>> {
         if self.unread.is_empty() {
             if !self.messages.is_closed() && self.window.poll_room(context).is_pending() {
-                // The broker's heart-beats are not read now. Without these the library would end the connection.
+                // The broker's heart-beats are not read now. Without these the library would end
+                // the connection.
                 ready!(self.beats.poll_tick(context));
                 self.unread = HEART_BEAT.into();
             } else if let Some(frame) = ready!(self.frames.poll_next_unpin(context)) {

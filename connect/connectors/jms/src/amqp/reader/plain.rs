@@ -7,7 +7,8 @@ use super::{Reader, malformed};
 use crate::error::Failure;
 
 impl Reader<'_> {
-    /// A number without a sign becomes a wider one. A decimal, and text that is not UTF-8, become bytes.
+    /// A number without a sign becomes a wider one. A decimal, and text that is not UTF-8, become
+    /// bytes.
     pub(super) fn plain(&mut self, code: u8, width: usize) -> Result<Value, Failure> {
         Ok(match code {
             0x40 => Value::Null,

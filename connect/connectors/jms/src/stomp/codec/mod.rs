@@ -88,7 +88,8 @@ impl Codec {
     }
 }
 
-/// A backslash that begins no escape stays: some brokers leave those of their error texts as they are.
+/// A backslash that begins no escape stays: some brokers leave those of their error texts as they
+/// are.
 fn unescape(text: &str) -> String {
     let (mut plain, mut rest) = (String::with_capacity(text.len()), text);
     while let Some((before, after)) = rest.split_once('\\') {

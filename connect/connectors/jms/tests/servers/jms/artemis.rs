@@ -1,4 +1,5 @@
-//! The broker as a process, and the commands of the JMS client in it. A name that begins with `topic.` is a topic.
+//! The broker as a process, and the commands of the JMS client in it. A name that begins with
+//! `topic.` is a topic.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};

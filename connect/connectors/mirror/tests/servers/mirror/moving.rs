@@ -1,4 +1,5 @@
-//! The steps of `docs/guides/migrate/from-kafka.md`, while an application with Kafka's Java clients keeps running.
+//! The steps of `docs/guides/migrate/from-kafka.md`, while an application with Kafka's Java clients
+//! keeps running.
 
 use std::collections::BTreeMap;
 

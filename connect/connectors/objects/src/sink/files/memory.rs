@@ -12,7 +12,8 @@ const MIN_PIECE_BYTES: usize = 8 << 10;
 const MAX_PIECES: usize = 2000;
 
 impl Files {
-    /// Prepares to free most of the memory: bytes go to the store as pieces, or the files end early if that would not help.
+    /// Prepares to free most of the memory: bytes go to the store as pieces, or the files end early
+    /// if that would not help.
     pub(in crate::sink) fn shrink(&mut self) -> Result<(), ConnectError> {
         let files = || self.open.values().flat_map(|folder| &folder.0).flatten();
         let spillable: usize =

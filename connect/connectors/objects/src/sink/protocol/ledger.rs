@@ -47,7 +47,8 @@ impl StagedFile {
     }
 }
 
-/// Files that hold all records from `first` to the one before `next`, but for those that were dropped or reported.
+/// Files that hold all records from `first` to the one before `next`, but for those that were
+/// dropped or reported.
 #[derive(Clone, Debug)]
 pub(crate) struct Claim {
     pub(crate) first: i64,
@@ -62,7 +63,8 @@ pub(crate) struct Ledger {
     pub(crate) sequence: u64,
     /// `None` with brokers that give topics no id.
     pub(crate) topic_id: Option<String>,
-    /// The lowest offset that Kafka may have committed. All records from it to the one before `next` are claimed.
+    /// The lowest offset that Kafka may have committed. All records from it to the one before
+    /// `next` are claimed.
     pub(crate) from: i64,
     pub(crate) next: i64,
     /// Whether Kafka may have no offset of the partition yet.
@@ -72,11 +74,13 @@ pub(crate) struct Ledger {
 }
 
 impl Ledger {
-    /// Whether a task begins at `next`, and not at the committed offset. Not so after a reset of the offsets, or in another topic.
+    /// Whether a task begins at `next`, and not at the committed offset. Not so after a reset of
+    /// the offsets, or in another topic.
     pub(super) fn is_ahead_of(&self, topic_id: Option<&str>, committed: Option<i64>) -> bool {
         let is_same = self.topic_id.as_deref().zip(topic_id).map(|(its, ours)| its == ours);
         match committed {
-            // Kafka deletes the offsets with their topic, so they say enough where there are no ids.
+            // Kafka deletes the offsets with their topic, so they say enough where there are no
+            // ids.
             Some(offset) => is_same != Some(false) && (self.from..self.next).contains(&offset),
             None => is_same == Some(true) && self.is_before_commit,
         }

@@ -1,11 +1,14 @@
 //! How the files of one Kafka partition get into the store exactly once. It does no I/O.
 //!
 //! 1. A task stages the bytes of closed files as pieces, under names that no other task uses.
-//! 2. It claims their records: it replaces the partition's [`Ledger`], on the condition that it is still the one that the task has read.
-//! 3. It publishes the files under their names, deletes the pieces, and lets the offsets be committed.
+//! 2. It claims their records: it replaces the partition's [`Ledger`], on the condition that it is
+//!    still the one that the task has read.
+//! 3. It publishes the files under their names, deletes the pieces, and lets the offsets be
+//!    committed.
 //!
-//! The next task publishes the files of the ledger, if that is still to do, and begins behind the claimed records. Nothing depends on two
-//! tasks cutting files alike. Of two tasks with the same partition only one can claim; the other one is superseded, and starts again.
+//! The next task publishes the files of the ledger, if that is still to do, and begins behind the
+//! claimed records. Nothing depends on two tasks cutting files alike. Of two tasks with the same
+//! partition only one can claim; the other one is superseded, and starts again.
 //!
 //! * `ledger`: what is stored. `steps`: the requests.
 //! * `offsets`: where a task begins, what it claims, and what may be committed.

@@ -22,7 +22,8 @@ impl Protocol {
         self.ledger().is_some_and(|ledger| self.start.unwrap_or(0) < ledger.next)
     }
 
-    /// The claim's pieces are staged, and the dead letters of all records before its end are written.
+    /// The claim's pieces are staged, and the dead letters of all records before its end are
+    /// written.
     pub(crate) fn claim(&mut self, Claim { first, next, files }: Claim) {
         let from = self.from.map_or(first, |from| from.min(first));
         let ledger = self.next_ledger(from, next, files);
@@ -36,10 +37,12 @@ impl Protocol {
         Ledger { writer: self.writer, sequence, topic_id, from, next, is_before_commit, files }
     }
 
-    /// Whether `offset` may be committed: that of the first record which is neither claimed nor dropped. After `false` there may be a step.
+    /// Whether `offset` may be committed: that of the first record which is neither claimed nor
+    /// dropped. After `false` there may be a step.
     ///
-    /// In two cases a claim without files comes first. A ledger that ends behind the offset is about other records, which the next task
-    /// would skip. And without a commit, two tasks have no other way to agree on `from`.
+    /// In two cases a claim without files comes first. A ledger that ends behind the offset is
+    /// about other records, which the next task would skip. And without a commit, two tasks have no
+    /// other way to agree on `from`.
     pub(crate) fn may_commit(&mut self, offset: i64) -> bool {
         if !self.is_idle() {
             return false;
@@ -61,8 +64,8 @@ impl Protocol {
         self.has_uncommitted_claim = false;
     }
 
-    /// The partition is given up. If Kafka has committed all claims, the ledger forgets them: a person who now resets the offsets gets
-    /// the records written again.
+    /// The partition is given up. If Kafka has committed all claims, the ledger forgets them: a
+    /// person who now resets the offsets gets the records written again.
     pub(crate) fn release(&mut self) {
         let is_outdated = |ledger: &&Ledger| {
             (ledger.from < ledger.next || ledger.is_before_commit)

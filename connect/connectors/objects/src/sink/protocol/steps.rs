@@ -63,7 +63,8 @@ impl Protocol {
                 }
                 self.delete_pieces()
             }
-            // Whoever has staged them has read a ledger that this claim replaces, and can never claim them.
+            // Whoever has staged them has read a ledger that this claim replaces, and can never
+            // claim them.
             (Phase::Listing(ledger), Outcome::Listed(pieces)) => {
                 (self.waste, self.has_listed) = (pieces, true);
                 Phase::Writing(ledger)

@@ -1,4 +1,4 @@
-//! The task on a store in memory.
+//! Tests of the sink task against an in-memory store.
 
 mod content;
 mod offsets;
@@ -33,7 +33,7 @@ fn config(more: &str) -> Config {
 #[derive(Debug, Default)]
 struct Errant {
     reported: Mutex<Vec<i64>>,
-    /// Whether the dead-letter topic takes nothing.
+    /// Whether the dead-letter topic is unavailable.
     is_away: Mutex<bool>,
 }
 
@@ -88,7 +88,7 @@ impl Task {
         Task::open_in(store.clone(), more, committed).await
     }
 
-    /// `more` may have the `topic.id`, which is empty for an old broker.
+    /// `more` may set `topic.id`, which is empty for an old broker.
     async fn open_in(store: Arc<dyn ObjectStore>, more: &str, committed: Option<i64>) -> Task {
         let config = config(&format!("topic.id=first; {more}"));
         let (settings, errant) =
@@ -103,14 +103,14 @@ impl Task {
         Task { task, errant, start: put.get(&partition()).copied().unwrap_or(0), put }
     }
 
-    /// Those of the records that a worker would read.
+    /// Puts only the records that a worker would read.
     async fn put(&mut self, records: &[SinkRecord]) {
         let records = &records[records.partition_point(|record| record.offset < self.start)..];
         self.task.put(records).await.unwrap();
         self.put.extend(records.last().map(|last| (partition(), last.offset + 1)));
     }
 
-    /// The task is woken first, if it asks for that.
+    /// Commits, after waking the task if it requested a wakeup.
     async fn commit(&mut self) -> Result<Option<i64>, ConnectError> {
         let mut offsets = self.task.pre_commit(&self.put).await?;
         if self.task.wakes_at().is_some() {
@@ -123,7 +123,7 @@ impl Task {
     }
 }
 
-/// The objects below a folder, by the rest of their paths.
+/// Returns the objects under a directory, keyed by relative path.
 async fn objects(store: &InMemory, folder: &str) -> BTreeMap<String, String> {
     let mut objects = BTreeMap::new();
     for object in store.list(Some(&folder.into())).try_collect::<Vec<_>>().await.unwrap() {
@@ -134,7 +134,7 @@ async fn objects(store: &InMemory, folder: &str) -> BTreeMap<String, String> {
     objects
 }
 
-/// The letters of each file, in the order of the alphabet.
+/// Returns the letters of each file, sorted.
 async fn files(store: &InMemory) -> Vec<String> {
     let files = objects(store, "topics/t").await.into_values();
     let mut files: Vec<String> = files.map(|text| text.replace('\n', "")).collect();

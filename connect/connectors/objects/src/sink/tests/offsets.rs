@@ -1,9 +1,9 @@
-//! Where a task begins, and what it lets be committed.
+//! Start offsets and committable offsets.
 
 use super::*;
 
 #[tokio::test]
-async fn a_claim_is_not_written_again_though_its_first_and_last_records_are_gone() {
+async fn does_not_rewrite_claim_whose_first_and_last_records_are_gone() {
     let store = Arc::default();
     Task::open(&store, "", None).await.put(&letters(0, "abc")).await;
     let mut next = Task::open(&store, "", None).await;
@@ -13,7 +13,7 @@ async fn a_claim_is_not_written_again_though_its_first_and_last_records_are_gone
 }
 
 #[tokio::test]
-async fn a_claim_is_not_written_again_if_the_next_task_would_take_a_record_before_it() {
+async fn does_not_rewrite_claim_when_next_task_accepts_earlier_record() {
     for more in ["", "topic.id="] {
         let store = Arc::default();
         Task::open(&store, more, Some(5)).await.put(&letters(5, "-bcd")).await;
@@ -23,7 +23,7 @@ async fn a_claim_is_not_written_again_if_the_next_task_would_take_a_record_befor
 }
 
 #[tokio::test]
-async fn nothing_is_claimed_before_the_dead_letters_are_written() {
+async fn writes_dead_letters_before_claiming() {
     let store = Arc::default();
     let mut task = Task::open(&store, "", None).await;
     *task.errant.is_away.lock() = true;
@@ -32,7 +32,7 @@ async fn nothing_is_claimed_before_the_dead_letters_are_written() {
 }
 
 #[tokio::test]
-async fn without_topic_ids_the_claims_of_a_deleted_topic_hide_no_record() {
+async fn claims_of_deleted_topic_hide_no_records_without_topic_ids() {
     let (store, more) = (Arc::default(), "topic.id=");
     Task::open(&store, more, Some(0)).await.put(&letters(0, "abc")).await;
     let mut killed = Task::open(&store, more, None).await;
@@ -43,7 +43,7 @@ async fn without_topic_ids_the_claims_of_a_deleted_topic_hide_no_record() {
 }
 
 #[tokio::test]
-async fn records_that_replace_the_end_of_a_log_are_not_taken_for_claimed_ones() {
+async fn records_after_log_truncation_are_not_treated_as_claimed() {
     let store = Arc::default();
     let mut killed = Task::open(&store, "", Some(0)).await;
     killed.put(&letters(0, "abc")).await;
@@ -55,7 +55,7 @@ async fn records_that_replace_the_end_of_a_log_are_not_taken_for_claimed_ones() 
 }
 
 #[tokio::test]
-async fn after_a_stop_a_reset_brings_the_records_that_were_dropped() {
+async fn reset_after_stop_redelivers_dropped_records() {
     let store = Arc::default();
     let mut first = Task::open(&store, "", None).await;
     first.put(&letters(0, "---")).await;

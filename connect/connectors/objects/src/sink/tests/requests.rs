@@ -1,4 +1,4 @@
-//! What the task asks of a store, which may fail.
+//! Store requests and their failures.
 
 use std::fmt;
 
@@ -14,11 +14,11 @@ use super::*;
 #[derive(Debug, Default)]
 struct Counting {
     store: Arc<InMemory>,
-    /// The bytes of each upload, without those of the ledger.
+    /// Size of each upload, excluding the ledger.
     uploads: Mutex<Vec<usize>>,
-    /// How many more files it gives their names before it fails.
+    /// Number of files to publish before the next failure.
     names_left: Mutex<usize>,
-    /// And how many after each failure.
+    /// Value of `names_left` after each failure.
     names_after_failure: usize,
     /// Whether the next copy fails without an error.
     loses_copy: Mutex<bool>,
@@ -94,7 +94,7 @@ impl ObjectStore for Counting {
     }
 }
 
-/// An upload that ends well, and says that it has failed.
+/// An upload that succeeds but reports an error.
 #[derive(Debug)]
 struct Misread(Box<dyn MultipartUpload>);
 
@@ -146,7 +146,7 @@ async fn the_next_task_publishes_the_rest_of_a_claim() {
 }
 
 #[tokio::test]
-async fn a_store_that_takes_one_file_at_each_attempt_gets_them_all() {
+async fn publishes_all_files_when_store_accepts_one_per_attempt() {
     let (store, (records, texts)) = (Counting::with_names(0), mixed());
     let mut task = Task::open_in(store.clone(), EACH, None).await;
     for attempt in 1..=4 {
@@ -157,7 +157,7 @@ async fn a_store_that_takes_one_file_at_each_attempt_gets_them_all() {
 }
 
 #[tokio::test]
-async fn the_next_task_opens_though_every_second_file_is_refused() {
+async fn next_task_opens_when_every_second_file_is_rejected() {
     let (store, (records, texts)) = (Counting::with_names(0), mixed());
     assert!(Task::open_in(store.clone(), EACH, None).await.task.put(&records).await.is_err());
     let (store, names_left) = (store.store.clone(), Mutex::new(1));
@@ -168,7 +168,7 @@ async fn the_next_task_opens_though_every_second_file_is_refused() {
 }
 
 #[tokio::test]
-async fn more_pieces_are_deleted_than_one_step_takes() {
+async fn deletes_pieces_over_multiple_steps() {
     let store = Arc::<InMemory>::default();
     for number in 0..150 {
         let path = format!("topics/_vltava/c/t/0/pieces/left-{number}");
@@ -179,7 +179,7 @@ async fn more_pieces_are_deleted_than_one_step_takes() {
 }
 
 #[tokio::test]
-async fn a_copy_that_has_made_no_file_is_made_again() {
+async fn retries_copy_that_created_no_file() {
     let (store, (records, texts)) = (Counting::with_names(9), mixed());
     *store.loses_copy.lock() = true;
     let mut task = Task::open_in(store.clone(), EACH, None).await;
@@ -189,7 +189,7 @@ async fn a_copy_that_has_made_no_file_is_made_again() {
 }
 
 #[tokio::test]
-async fn a_piece_that_is_there_counts_though_its_upload_reports_an_error() {
+async fn accepts_existing_piece_despite_upload_error() {
     let (store, value) = (Counting::with_names(1), "x".repeat(9 << 20));
     Task::open_in(store.clone(), EACH, None).await.put(&[record(0, text(&value))]).await;
     assert!(files(&store.store).await == [value]);

@@ -1,7 +1,7 @@
 use super::*;
 
 #[tokio::test]
-async fn a_task_with_another_flush_size_goes_on_behind_the_files_of_a_killed_one() {
+async fn resumes_after_killed_task_with_different_flush_size() {
     let store = Arc::default();
     Task::open(&store, "", None).await.put(&letters(0, "a-bcd")).await;
     let mut next = Task::open(&store, "flush.size=2", None).await;
@@ -16,7 +16,7 @@ async fn a_task_with_another_flush_size_goes_on_behind_the_files_of_a_killed_one
 }
 
 #[tokio::test]
-async fn a_task_that_wakes_after_a_rebalance_writes_nothing_and_starts_again() {
+async fn zombie_task_writes_nothing_and_restarts() {
     let store = Arc::default();
     let mut frozen = Task::open(&store, "", None).await;
     frozen.put(&letters(0, "ab")).await;
@@ -29,10 +29,10 @@ async fn a_task_that_wakes_after_a_rebalance_writes_nothing_and_starts_again() {
 }
 
 #[tokio::test]
-async fn a_topic_that_was_made_anew_is_written_beside_the_old_one() {
+async fn recreated_topic_does_not_overwrite_old_files() {
     let store = Arc::default();
     Task::open(&store, "", None).await.put(&letters(0, "abc")).await;
-    // The second is shorter than the claim before it, and somebody has set the offset of the third.
+    // The second topic is shorter than the previous claim. The third has a manually set offset.
     let mut second = Task::open(&store, "topic.id=second; flush.size=1", None).await;
     second.put(&letters(1, "b")).await;
     assert_eq!(second.commit().await.unwrap(), Some(2));
@@ -43,7 +43,7 @@ async fn a_topic_that_was_made_anew_is_written_beside_the_old_one() {
 }
 
 #[tokio::test]
-async fn after_a_reset_the_files_that_are_missing_are_written_again() {
+async fn reset_rewrites_missing_files() {
     for is_stopped in [false, true] {
         let store = Arc::default();
         let mut first = Task::open(&store, "", None).await;
@@ -59,7 +59,7 @@ async fn after_a_reset_the_files_that_are_missing_are_written_again() {
 }
 
 #[tokio::test]
-async fn open_files_beyond_the_memory_lie_in_pieces_that_the_next_task_cleans_up() {
+async fn open_files_spill_to_pieces_that_next_task_cleans_up() {
     let (store, more) = (Arc::default(), "buffer.memory.bytes=1048576; flush.size=30");
     let values: Vec<String> =
         (0..30).map(|number| format!("{number:02}").repeat(200_000)).collect();

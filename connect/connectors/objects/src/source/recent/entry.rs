@@ -1,4 +1,4 @@
-//! What a task remembers of a file, and a list of such entries as text.
+//! Entries for tracked files, and their text encoding.
 
 use std::fmt::Write;
 
@@ -9,7 +9,7 @@ use crate::source::listed::Listed;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Entry {
     pub(super) modified_ms: i64,
-    /// Of the path and the version.
+    /// Hash of the path and version.
     hash: u64,
 }
 
@@ -20,7 +20,7 @@ impl Entry {
     }
 }
 
-/// Each entry is its time less that of the one before it, a colon and its hash.
+/// Encodes each entry as the time delta from the previous one, a colon and the hash.
 pub(super) fn write<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> String {
     let (mut text, mut last_ms) = (String::new(), 0);
     for Entry { modified_ms, hash } in entries {
@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn any_entries_come_back_and_no_changed_text_makes_the_parser_panic() {
+    fn entries_round_trip_and_mutated_text_never_panics() {
         let mut rng = fastrand::Rng::with_seed(1);
         for count in 0..200 {
             let entry = |_| Entry { modified_ms: rng.i64(..) >> rng.u8(..64), hash: rng.u64(..) };

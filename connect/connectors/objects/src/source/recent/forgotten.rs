@@ -1,10 +1,11 @@
-//! Counts the files that a stream has read and forgotten. If a listing shows more files of that age, some were never read.
+//! Counts the files that a stream has read and forgotten. If a listing shows more files of that
+//! age, some were never read.
 
 #[derive(Debug, Default)]
 pub(in crate::source) struct Forgotten {
-    /// None after an offset was set by hand: the next listing gives the number.
+    /// `None` after a manual offset change, until the next listing.
     pub(super) count: Option<u64>,
-    /// How many the current listing has shown, and how many the last one lacked.
+    /// Files seen in the current listing, and files missing from the previous one.
     listed: u64,
     lacked: u64,
 }
@@ -26,7 +27,8 @@ impl Forgotten {
         self.listed += 1;
     }
 
-    /// Returns how many files were never read. Files count as deleted when two listings lack them, unless those show none at all.
+    /// Returns the number of files never read. A file counts as deleted once it is missing from two
+    /// non-empty listings.
     pub(in crate::source) fn end_listing(&mut self) -> u64 {
         let count = self.count.get_or_insert(self.listed);
         let lacks = if self.listed == 0 { 0 } else { count.saturating_sub(self.listed) };

@@ -1,8 +1,8 @@
-//! The newest small files that a stream has read, one by one.
+//! Tracks the newest small files that a stream has read.
 //!
-//! A file whose upload was slow appears with a time and a rank that the stream's position has passed already. It is not among these
-//! files, and that is how it is found. The last few are in the stream's offset and the others in `pages`, so a new task knows them all.
-//! Older files are only counted, by `forgotten`.
+//! A slowly uploaded file appears with a time and rank behind the stream's position, and is
+//! detected by its absence from this set. The latest entries are stored in the stream's offset and
+//! the rest in `pages`, so they survive restarts. `forgotten` only counts older files.
 
 mod entry;
 mod forgotten;
@@ -18,19 +18,20 @@ use self::pages::Pages;
 pub(super) use self::pages::is_page;
 use super::listed::Listed;
 
-/// In an offset: `since_ms`, the number of forgotten files, the entries that no page has, and last that of an unfinished file.
+/// Offset key holding `since_ms`, the forgotten count, the unpaged entries, and finally the entry
+/// of an unfinished file.
 pub(super) const RECENT: &str = "recent";
 
-/// So many entries go to a page together. Until then each record has a copy of them in its offset.
+/// Number of entries moved to a page at a time. Until then, every record's offset holds them.
 const MAX_IN_OFFSET: usize = 16;
 
 #[derive(Debug, Default)]
 pub(super) struct Recent {
-    /// Each file with this time or a later one that was read to its end is in `files`.
+    /// `files` contains every fully read file from this time on.
     since_ms: i64,
     files: BTreeSet<Entry>,
     in_offset: Vec<Entry>,
-    /// The file that the position is within.
+    /// The partially read file.
     unfinished: Option<Entry>,
     pages: Pages,
     pub(super) forgotten: Forgotten,
@@ -41,7 +42,8 @@ impl Recent {
         Recent { since_ms, forgotten: Forgotten::new(forgotten), ..Recent::default() }
     }
 
-    /// None if the offset has no list, or a damaged one. `is_complete` is what it says of its file.
+    /// Returns `None` if the offset's list is missing or corrupt. `is_complete` refers to the
+    /// offset's file.
     pub(super) fn load(
         offset: &OffsetMap,
         is_complete: bool,
@@ -74,7 +76,7 @@ impl Recent {
         file.modified_ms < self.since_ms
     }
 
-    /// Whether the unfinished file, which had this one's path, was another.
+    /// Returns whether the unfinished file was a different version at the same path.
     pub(super) fn has_begun_another(&self, file: &Listed) -> bool {
         self.unfinished.is_some_and(|entry| entry != Entry::of(file))
     }
@@ -95,7 +97,8 @@ impl Recent {
         }
     }
 
-    /// Forgets the oldest files before a time while there are more than `kept`. Files of the same time go together.
+    /// Evicts the oldest files before `before_ms`, down to `kept`. Files with equal timestamps are
+    /// evicted together.
     pub(super) fn forget(&mut self, before_ms: i64, kept: usize) {
         while let Some(&Entry { modified_ms, .. }) = self.files.first()
             && (modified_ms < self.since_ms || (modified_ms < before_ms && self.len() > kept))
@@ -113,7 +116,8 @@ impl Recent {
         offset.insert(RECENT.to_owned(), format!("{since_ms} {forgotten} {entries}").into());
     }
 
-    /// Moves the offset's entries to a page if they are many. Returns its number and its offset.
+    /// Moves the offset's entries to a page once there are enough. Returns the page's number and
+    /// offset.
     pub(super) fn page(&mut self) -> Option<(usize, OffsetMap)> {
         (self.in_offset.len() >= MAX_IN_OFFSET)
             .then(|| self.pages.append(std::mem::take(&mut self.in_offset), self.since_ms))

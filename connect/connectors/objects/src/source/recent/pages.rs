@@ -1,6 +1,6 @@
-//! The entries for which a stream's offset has no room. They are in numbered pages, each the offset of a source partition of its own.
+//! Overflow pages for a stream's offset, each stored under a separate source partition.
 //!
-//! A task cannot delete an offset, so it uses a page again when all its entries are forgotten.
+//! Tasks cannot delete offsets, so a page is reused once all its entries are forgotten.
 
 use connect_api::OffsetMap;
 
@@ -8,7 +8,7 @@ use super::entry::{self, Entry};
 
 const FILES: &str = "files";
 
-/// A page with so many entries gets no more.
+/// Number of entries at which a page is full.
 const FULL: usize = 256;
 
 #[derive(Debug, Default)]
@@ -34,7 +34,8 @@ impl Pages {
         pages
     }
 
-    /// Returns the number and the new offset of the page that takes the entries. Those before `since_ms` are forgotten.
+    /// Returns the number and the new offset of the page that takes the entries. Those before
+    /// `since_ms` are forgotten.
     pub(super) fn append(&mut self, more: Vec<Entry>, since_ms: i64) -> (usize, OffsetMap) {
         let (number, mut entries) = self.open.take().unwrap_or_else(|| {
             let unused = self.newest_ms.iter().position(|newest_ms| *newest_ms < since_ms);

@@ -1,4 +1,4 @@
-//! From keys to the files of each task.
+//! Configuration and assignment of files to tasks.
 
 use connect_api::{Connector, OffsetMap, SourceConnector};
 
@@ -6,7 +6,7 @@ use super::{GENERIC, config};
 use crate::source::S3SourceConnector;
 use crate::source::settings::Settings;
 
-/// The topic and the partition that the tasks give a file, with the offset in its name.
+/// Returns the topic, partition and offset that the tasks derive for a file.
 fn streams(more: &[(&str, &str)], path: &str) -> Vec<(String, Option<i32>, i64)> {
     let tasks = S3SourceConnector.task_configs(&config(more), 3).unwrap();
     let streams =
@@ -46,7 +46,7 @@ fn a_file_goes_to_the_first_topic_that_matches_its_whole_path() {
 }
 
 #[test]
-fn each_wrong_value_is_named() {
+fn reports_each_invalid_value() {
     let cases: [&[(&str, &str)]; 9] = [
         &[("mode", "all")],
         &[("topic.regex.list", "t:.*")],
@@ -65,7 +65,7 @@ fn each_wrong_value_is_named() {
 }
 
 #[test]
-fn an_offset_of_another_connector_cannot_be_set() {
+fn rejects_offset_of_another_connector() {
     let map = |json: &str| serde_json::from_str::<OffsetMap>(json).unwrap();
     let alter = |offset| {
         S3SourceConnector

@@ -55,7 +55,7 @@ impl Test {
         (all, error)
     }
 
-    /// The numbers that a new task reads, and its failure.
+    /// Runs a new task and returns the numbers read and any error.
     pub(super) async fn numbers(&self, more: &[(&str, &str)]) -> (Vec<i64>, Option<String>) {
         let (records, error) = self.read(&mut self.task(more), S3SourceTask::at_end).await;
         let number = |record: &SourceRecord| match record.record.value.value {

@@ -1,4 +1,4 @@
-//! Files that appear after their pass went by, among more files than an offset lists or a task remembers.
+//! Late files, with more files than an offset or a task can track.
 
 use std::sync::Arc;
 
@@ -25,7 +25,7 @@ struct Test {
 }
 
 impl Test {
-    /// Three files have each time.
+    /// Creates three files per timestamp.
     fn new(limits: Limits, count: u64) -> Test {
         let committed = Arc::<Committed>::default();
         let files = (0..count).map(|n| meta(format!("m{n:05}"), 1, 1000 * (n / 3))).collect();
@@ -43,7 +43,8 @@ impl Test {
         self
     }
 
-    /// Lists the files, and reads those that are due up to `progress`. Returns each as its path and how many records were skipped.
+    /// Lists the files, and reads those that are due up to `progress`. Returns each as its path and
+    /// how many records were skipped.
     fn round(&mut self, progress: Progress) -> Result<Vec<String>, ConnectError> {
         let (settings, task) = (Settings::new(&config(&GENERIC)).unwrap(), &mut self.task);
         let (mut listing, mut read) = (Listing::new(1 << 40, usize::MAX), Vec::new());
@@ -71,7 +72,7 @@ impl Test {
 }
 
 #[test]
-fn a_late_file_is_read_once_however_many_overtake_it_and_a_new_task_resumes_within_it() {
+fn overtaken_late_file_is_read_once_and_resumed_after_restart() {
     let mut test = Test::new(LIMITS, 11_000);
     assert_eq!(test.read().len(), 11_000);
     assert_eq!(test.add("a", 0).restart().round(HALF).unwrap(), ["a+0"]);
@@ -80,7 +81,7 @@ fn a_late_file_is_read_once_however_many_overtake_it_and_a_new_task_resumes_with
 }
 
 #[test]
-fn a_task_that_is_full_waits_and_then_uses_its_pages_again() {
+fn full_task_waits_then_reuses_pages() {
     let mut test = Test::new(FEW, 3000);
     for round in 0..10 {
         test.old_before_ms = round * 100_000;
@@ -93,7 +94,7 @@ fn a_task_that_is_full_waits_and_then_uses_its_pages_again() {
 }
 
 #[test]
-fn a_file_that_is_older_than_all_that_are_remembered_stops_the_task() {
+fn file_older_than_all_tracked_files_fails_task() {
     let mut test = Test::new(FEW, 90);
     test.old_before_ms = i64::MAX;
     assert_eq!(test.read().len(), 90);
@@ -109,7 +110,7 @@ fn a_file_that_is_older_than_all_that_are_remembered_stops_the_task() {
 }
 
 #[test]
-fn a_half_read_file_begins_again_if_it_was_replaced_or_a_listing_has_lacked_it() {
+fn rereads_partial_file_if_replaced_or_missing_from_listing() {
     let mut test = Test::new(LIMITS, 0);
     for (modified_ms, read) in [(1000, "a+0"), (1000, "a+2"), (2000, "a+0"), (2000, "a+2")] {
         test.files.clear();

@@ -23,7 +23,7 @@ pub(super) fn meta(name: String, size: u64, modified_ms: u64) -> ObjectMeta {
     ObjectMeta { location: name.into(), last_modified, size, e_tag: None, version: None }
 }
 
-/// Files with the times at which they appear. The store notes when an upload began, in whole seconds.
+/// Generates files and the times they appear. Timestamps are upload starts, in whole seconds.
 fn uploads(rng: &mut Rng, names_ascend: bool, are_slow: bool) -> Vec<(u64, ObjectMeta)> {
     let mut appears_ms = 100_000;
     let upload = |number| {
@@ -36,7 +36,7 @@ fn uploads(rng: &mut Rng, names_ascend: bool, are_slow: bool) -> Vec<(u64, Objec
     (0..60).map(upload).collect()
 }
 
-/// Runs a task until it is killed, which gives false, or until it has read all uploads.
+/// Runs a task until it has read all uploads. Returns `false` if it is killed first.
 fn run(
     rng: &mut Rng,
     (mut offsets, committed): (Offsets, &Committed),
@@ -81,7 +81,7 @@ fn run(
 }
 
 #[test]
-fn each_record_is_read_once_whatever_the_names_and_the_uploads_and_wherever_tasks_end() {
+fn reads_each_record_once_with_random_names_uploads_and_crashes() {
     let mut all_late = 0;
     for seed in 0..48 {
         let mut rng = Rng::with_seed(seed);

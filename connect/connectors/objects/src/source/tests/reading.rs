@@ -1,4 +1,4 @@
-//! What a task reads of a store in memory.
+//! Reading from an in-memory store.
 
 use connect_api::{SourceTask, Value};
 
@@ -49,7 +49,7 @@ async fn a_large_file_has_its_own_offset_until_it_is_replaced() {
 }
 
 #[tokio::test]
-async fn a_task_waits_for_the_file_of_the_keys() {
+async fn waits_for_keys_file() {
     let test = Test::default();
     let more = [("store.kafka.keys", "true"), ("keys.format.class", "JsonFormat")];
     let mut task = test.task(&more);
@@ -69,7 +69,7 @@ async fn a_task_waits_for_the_file_of_the_keys() {
 }
 
 #[tokio::test]
-async fn a_new_task_knows_many_files_and_those_without_records() {
+async fn restarted_task_remembers_many_files_including_empty_ones() {
     let test = Test::default();
     for number in 0..40 {
         test.put(&format!("{number:02}"), &number.to_string()).await;
@@ -83,7 +83,7 @@ async fn a_new_task_knows_many_files_and_those_without_records() {
 }
 
 #[tokio::test]
-async fn keys_that_do_not_fit_and_bytes_that_are_compressed_stop_the_task() {
+async fn mismatched_keys_and_compressed_bytes_fail_task() {
     let test = Test::default();
     test.put("t/p/t+0+0.json", "1").await;
     test.put("t/p/t+0+0.keys.bin", "a key with\nthe separator\n").await;

@@ -1,4 +1,5 @@
-//! Where the credentials for S3 come from. The environment and the machine's role are used only if a provider class asks for them.
+//! S3 credentials. The environment and instance role are used only if a provider class selects
+//! them.
 
 use connect_api::config::ConfigType::{Class, Password, String as Text};
 use connect_api::config::Importance::{High, Low};
@@ -11,7 +12,7 @@ const SECRET: &str = "aws.secret.access.key";
 const TOKEN: &str = "aws.session.token";
 const PROVIDER: &str = "s3.credentials.provider.class";
 
-/// The client's options. In capitals they are the variables of the environment.
+/// Client options. Their uppercase forms are the environment variables.
 const KEYS: &[&str] = &["aws_access_key_id", "aws_secret_access_key", "aws_session_token"];
 const WEB_IDENTITY: &[&str] =
     &["aws_web_identity_token_file", "aws_role_arn", "aws_role_session_name"];
@@ -24,7 +25,8 @@ type Options = Vec<(&'static str, String)>;
 enum Provider {
     Keys,
     Anonymous,
-    /// The first of these sets whose first two variables are there, and else perhaps the machine's role.
+    /// The first set whose first two variables are defined, optionally falling back to the instance
+    /// role.
     Environment {
         sets: &'static [&'static [&'static str]],
         or_machine: bool,
@@ -75,7 +77,7 @@ fn provider(parsed: &Parsed) -> Result<Provider, ConfigProblem> {
     }
 }
 
-/// Without any option the client asks for the machine's role.
+/// With no options, the client uses the instance role.
 pub(in crate::store) fn options(
     parsed: &Parsed,
     variable: impl Fn(&str) -> Option<String>,

@@ -1,4 +1,4 @@
-//! The keys of S3 and of stores that speak its protocol.
+//! Configuration of S3 and S3-compatible stores.
 
 pub(super) mod credentials;
 

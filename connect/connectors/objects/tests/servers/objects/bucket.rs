@@ -1,4 +1,4 @@
-//! What a test sees of the bucket, and how a connector gets into it.
+//! Helpers to inspect the bucket and configure access to it.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -14,7 +14,7 @@ use object_store::{ClientOptions, ObjectMeta, ObjectStore, ObjectStoreExt};
 
 pub(crate) const SINK: &str = "io.confluent.connect.s3.S3SinkConnector";
 
-/// A sink at this address. `more` is `key=value; key=value`.
+/// Returns a sink configuration for `address`. `more` is `key=value; key=value`.
 pub(crate) fn config(address: SocketAddr, more: &str) -> Config {
     let pairs = format!(
         "connector.class={SINK}; store.url=http://{address}; s3.bucket.name={BUCKET}; s3.region={REGION}; \
@@ -44,7 +44,7 @@ pub(crate) async fn list(s3: &S3, folder: &str) -> Result<Vec<ObjectMeta>> {
     Ok(client(s3).list(Some(&folder.into())).try_collect().await?)
 }
 
-/// The files below a folder, by their paths.
+/// Returns the files under a directory, keyed by path.
 pub(crate) async fn files(s3: &S3, folder: &str) -> Result<BTreeMap<String, Bytes>> {
     let client = &client(s3);
     let reads = list(s3, folder).await?.into_iter().map(|object| async move {

@@ -1,4 +1,5 @@
-//! Real processes under faults. Neither the folders nor the ends of the files are the same when records come again.
+//! Fault tests with real processes. Redelivered records get different directories and file
+//! boundaries.
 
 use std::ops::Range;
 
@@ -60,7 +61,7 @@ impl Route for ToBucket {
 }
 
 #[test]
-fn each_record_is_in_one_file_whatever_fails() -> Result<()> {
+fn writes_each_record_once_under_faults() -> Result<()> {
     let disk = Disk::of_megabytes(64)?;
     let s3 = S3::start_in(disk.path())?;
     let (mut platform, link) = (Platform::start()?, Link::to(s3.address())?);

@@ -1,4 +1,4 @@
-//! Our Parquet files as DuckDB reads them, and DuckDB's as we read them.
+//! Parquet interoperability with DuckDB.
 
 use std::fs;
 
@@ -75,7 +75,7 @@ fn format(codec: &str) -> FileFormat {
         .unwrap()
 }
 
-/// With a row group for each 2,500 rows.
+/// Writes one row group per 2,500 rows.
 fn write(format: &FileFormat, rows: &[SchemaAndValue]) -> Result<Vec<u8>> {
     let (mut writer, mut file) = (format.writer(rows[0].schema.as_ref())?, Vec::new());
     for group in rows.chunks(2500) {
@@ -85,7 +85,7 @@ fn write(format: &FileFormat, rows: &[SchemaAndValue]) -> Result<Vec<u8>> {
     Ok([file, writer.finish()?.into()].concat())
 }
 
-/// How many rows are in only one of the two.
+/// Returns SQL that counts the rows in the symmetric difference.
 fn difference(one: &str, other: &str) -> String {
     format!(
         "SELECT count(*) FROM (({one} EXCEPT ALL {other}) UNION ALL ({other} EXCEPT ALL {one}));"
@@ -110,9 +110,9 @@ fn duckdb_reads_our_files() -> Result<()> {
 }
 
 #[test]
-fn we_read_the_files_of_duckdb() -> Result<()> {
+fn reads_duckdb_files() -> Result<()> {
     let (folder, format) = (TempDir::new()?, format("snappy"));
-    // Times come back as Connect's only in milliseconds.
+    // Only millisecond times map to Connect's logical types.
     let rows = format!(
         "SELECT * EXCLUDE placed, (id / 8)::decimal(9, 3) AS small, 18446744073709551615::ubigint - id::ubigint AS unsigned,
         md5(id::text) AS text, make_timestamp_ms(id)::timestamp_ms AS at FROM ({EXPECTED})"

@@ -17,7 +17,7 @@ fn block(language: &str) -> Result<&'static str> {
 }
 
 #[test]
-fn the_example_writes_the_files_that_the_page_shows() -> Result<()> {
+fn example_writes_documented_files() -> Result<()> {
     let (s3, platform) = (S3::start()?, Platform::start()?);
     let pairs = block("properties")?.lines().filter_map(|line| line.split_once('='));
     let mut config: Config = pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect();

@@ -1,4 +1,4 @@
-//! `examples/lake` on a laptop: the rows of a table become Parquet files of their days.
+//! Runs `examples/lake` locally: table rows become Parquet files partitioned by day.
 
 use std::fs;
 
@@ -10,7 +10,7 @@ use e2e::vltava::{self, Server, free_ports};
 use tempfile::TempDir;
 
 #[test]
-fn up_writes_each_order_into_one_file_of_its_day_though_it_is_killed() -> Result<()> {
+fn up_writes_each_order_once_by_day_despite_kill() -> Result<()> {
     let (lake, root) = (Lake::set_up(Postgres::start()?)?, TempDir::new()?);
     let folder = root.path().join(FOLDER);
     fs::create_dir_all(&folder)?;

@@ -14,9 +14,9 @@ use super::bucket::{block_on, config, list};
 
 const SINK: &str = "topics=t; format.class=ByteArrayFormat; key.converter=org.apache.kafka.connect.converters.ByteArrayConverter; \
     value.converter=org.apache.kafka.connect.converters.ByteArrayConverter";
-/// For the next commit. A busy machine takes longer for all of them, and a task that hangs shows soon.
+/// Timeout per commit, which tolerates a busy machine but detects a hung task early.
 const DEADLINE: Duration = Duration::from_secs(400);
-/// Each look at the offsets starts a process.
+/// Each offset check spawns a process.
 const LOOK_INTERVAL: Duration = Duration::from_secs(2);
 const MOST_MIB: u64 = 384;
 
@@ -77,21 +77,22 @@ fn count_files(partitions: usize, records: usize, width: usize, more: &str) -> R
     Ok(files.len())
 }
 
-/// They hold more than the task keeps in memory.
+/// The open files exceed the task's memory limit.
 #[test]
 fn a_thousand_partitions_have_open_files() -> Result<()> {
     assert!(count_files(1000, 16_000, 5000, "flush.size=1000000; rotate.idle.ms=10000")? >= 1000);
     Ok(())
 }
 
-/// Together they are as large as the worker may become.
+/// The records add up to the worker's memory limit.
 #[test]
 fn records_of_ten_megabytes() -> Result<()> {
     assert_eq!(count_files(1, 40, 10_000_000, "flush.size=20")?, 2);
     Ok(())
 }
 
-/// It takes a quarter of an hour or more. The task commits after each poll, so no wait is for more than 500 files.
+/// Takes 15 minutes or more. The task commits after each poll, so no wait covers more than 500
+/// files.
 #[test]
 fn a_hundred_thousand_small_files() -> Result<()> {
     assert_eq!(count_files(10, 100_000, 10, "flush.size=1")?, 100_000);

@@ -1,4 +1,4 @@
-//! The ways in which files get their names. `sink` runs these checks.
+//! Checks of file publishing, run by `sink`.
 
 use e2e::s3::S3;
 
@@ -9,7 +9,7 @@ pub(super) async fn names_and_tags_keep_their_text(s3: &S3) {
     let tags = "s3.object.tagging=true; s3.object.tagging.key.value.pairs=team:a b+c";
     let config =
         config(s3.address(), &format!("format.class=JsonFormat; flush.size=2; {tags}; {BY_GROUP}"));
-    // Another record of the same offset must not take the name of the first.
+    // A different record at the same offset must not overwrite the first file.
     for text in ["first", "second"] {
         let mut records = [record("odd", 0, "../č +&?#%", text), record("odd", 1, "plain", "")];
         records[0].raw.value = Some(text.into());

@@ -142,7 +142,7 @@ async fn validation_asks_the_store(s3: &S3) {
     assert_eq!(list(s3, "topics").await.unwrap(), []);
 }
 
-/// The first round is about creating the ledger, and the second about replacing it.
+/// The first round races to create the ledger, and the second to replace it.
 async fn only_one_of_two_tasks_writes(s3: &S3) {
     let cut = |size| {
         config(s3.address(), &format!("format.class=AvroFormat; flush.size={size}; {BY_GROUP}"))

@@ -1,4 +1,5 @@
-//! Debezium's PostgreSQL connector in Kafka's worker reads the same table as ours, and the records are compared field by field.
+//! Debezium's PostgreSQL connector in Kafka's worker reads the same table as ours, and the records
+//! are compared field by field.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +22,8 @@ const UNWRAP: &str = "transforms=u;transforms.u.type=io.debezium.transforms.Extr
 const OWN: [&str; 8] =
     ["ts_ms", "ts_us", "ts_ns", "sequence", "lsn", "txId", "__source_ts_ms", "origin_lsn"];
 
-/// The other differences that the documentation names: the items of an array of enums, infinity, and a tombstone's schema.
+/// The other differences that the documentation names: the items of an array of enums, infinity,
+/// and a tombstone's schema.
 const KNOWN: [&str; 3] = [
     "[a_mood].items.optional: true",
     "1.payload.stamp: 9223372036825200000",

@@ -36,7 +36,8 @@ impl Run {
         Ok(Run { platform, hdfs, partitions, records: 0 })
     }
 
-    /// Writes `each` records of `width` bytes to each partition, and waits until their files are committed.
+    /// Writes `each` records of `width` bytes to each partition, and waits until their files are
+    /// committed.
     pub(super) fn write(&mut self, each: usize, width: usize) -> Result<()> {
         let (began, count) = (Instant::now(), each * self.partitions);
         tokio::runtime::Runtime::new()?.block_on(self.produce(count, vec![b'x'; width].into()))?;

@@ -1,5 +1,5 @@
-//! Tasks that are killed at any step, stand still while others take over, and whose requests and answers are lost or late. Their filters
-//! differ, and the topic is compacted under them.
+//! Tasks that are killed at any step, stand still while others take over, and whose requests and
+//! answers are lost or late. Their filters differ, and the topic is compacted under them.
 
 mod kafka;
 mod store;

@@ -1,4 +1,5 @@
-//! A task that cuts its files at random, and puts each record into a random folder, as by the wall clock.
+//! A task that cuts its files at random, and puts each record into a random folder, as by the wall
+//! clock.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +23,8 @@ pub(super) struct Writer {
     pieces: u64,
 }
 
-/// Some records get into no file: they are tombstones, or cannot be written. Some others pass the filter of only every second task.
+/// Some records get into no file: they are tombstones, or cannot be written. Some others pass the
+/// filter of only every second task.
 pub(super) fn is_dropped(record: u64, writer: u64) -> bool {
     record.is_multiple_of(5) || (record % 5 == 4 && writer.is_multiple_of(2))
 }

@@ -1,4 +1,4 @@
-//! What every source has to do.
+//! Source conformance tests.
 
 use connect_api::config::Config;
 use connect_api::{Plugin, SourceConnector};
@@ -34,7 +34,7 @@ impl SourceUnderTest for Files {
         let numbers: Vec<String> =
             (self.added..self.added + count).map(|n| format!("{n:04}")).collect();
         self.added += count;
-        // The suite knows no records that have only an offset, so all its files must be too few for a page.
+        // The suite does not support offset-only records, so use too few files to need a page.
         for lines in numbers.chunks(count.div_ceil(3)) {
             self.s3
                 .upload([(format!("lines/{} č+%20#?.txt", lines[0]), lines.join("\n"))])

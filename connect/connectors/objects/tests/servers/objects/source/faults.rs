@@ -22,7 +22,7 @@ impl Route for Lines {
         false
     }
 
-    /// The names are in no order.
+    /// Writes files with unordered names.
     fn write(&mut self, _platform: &Platform, numbers: Range<u64>) -> Result<()> {
         let lines: Vec<String> = numbers.map(|number| number.to_string()).collect();
         let file = |lines: &[String]| {
@@ -51,7 +51,7 @@ impl Route for Lines {
         self.s3.start_again()
     }
 
-    /// Its database takes no write after one has failed.
+    /// The store's database rejects all writes after a failed one.
     fn recover_from_full_disk(&mut self) -> Result<()> {
         self.s3.start_again()
     }

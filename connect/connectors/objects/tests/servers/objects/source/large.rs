@@ -27,7 +27,7 @@ fn a_hundred_thousand_small_files_have_few_offsets() -> Result<()> {
     platform.put_connector("small", &config)?;
     let last = path(FILES - 1);
     let read = wait::until("the last file", DEADLINE, || {
-        // The answer grows with the files.
+        // The response grows with the number of files.
         std::thread::sleep(Duration::from_secs(1));
         let answer = platform.get(Part::Worker, "/connectors/small/offsets")?;
         let offsets = answer["offsets"].as_array().map_or(&[][..], Vec::as_slice);

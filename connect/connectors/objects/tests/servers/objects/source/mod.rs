@@ -1,4 +1,4 @@
-//! The source, and SeaweedFS.
+//! Source tests against SeaweedFS.
 
 mod conformance;
 mod faults;
@@ -20,7 +20,7 @@ use super::bucket::block_on;
 
 const CLASS: &str = "io.confluent.connect.s3.source.S3SourceConnector";
 
-/// Reads the lines of the files in a folder into the topic of the same name, exactly once.
+/// Configures an exactly-once source of lines from a directory to the topic of the same name.
 fn lines_config(url: &str, folder: &str) -> Value {
     json!({
         "connector.class": CLASS,
@@ -62,7 +62,7 @@ fn committed(platform: &Platform, topic: &str, partition: i32) -> Result<Vec<[St
     block_on(async { tokio::time::timeout(Duration::from_secs(30), reading).await? })
 }
 
-/// The same as soon as there are `count` or more.
+/// Waits for at least `count` committed records and returns them.
 fn until_records(
     platform: &Platform,
     topic: &str,

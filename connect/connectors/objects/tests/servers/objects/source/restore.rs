@@ -1,4 +1,4 @@
-//! What the sink has written comes back, by the example of the manual.
+//! Restores a sink's output using the documented example.
 
 use anyhow::{Context, Result, ensure};
 use e2e::platform::{DEADLINE, Part, Platform};
@@ -27,7 +27,7 @@ fn with(mut config: Value, extra: Value) -> Value {
 }
 
 #[test]
-fn each_partition_comes_back_in_its_order_from_the_folders_of_many_days() -> Result<()> {
+fn restores_partitions_in_order_from_daily_directories() -> Result<()> {
     let (s3, original, other) = (S3::start()?, Platform::start()?, Platform::start()?);
     for topic in ["orders", "with-keys"] {
         other.vltava(&["topic", "create", topic, "--partitions", "3"], "")?;
