@@ -1,8 +1,10 @@
-//! A join and a windowed count, exactly once: looks up the user of each record of `clicks` in the table `users`, writes the click with
-//! its region as the key to `located-clicks`, and counts each region's clicks by the minute into `click-counts`.
+//! A join and a windowed count, exactly once: looks up the user of each record of `clicks` in the
+//! table `users`, writes the click with its region as the key to `located-clicks`, and counts each
+//! region's clicks by the minute into `click-counts`.
 //!
-//! `cargo run -p streams --example clicks_by_region -- 127.0.0.1:9092 ./state`; kill it whenever you like: a consumer with
-//! `isolation.level=read_committed` sees each result once.
+//! Run with `cargo run -p streams --example clicks_by_region -- 127.0.0.1:9092
+//! ./state`. Even after a crash, a consumer with `isolation.level=read_committed` sees each result
+//! once.
 
 use std::error::Error;
 use std::sync::Arc;

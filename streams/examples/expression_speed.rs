@@ -1,4 +1,4 @@
-//! How long an expression takes for one record, in ns.
+//! Measures expression evaluation time per record, in nanoseconds.
 //!
 //! `cargo run --release -p streams --example expression_speed`
 #![allow(clippy::print_stdout, reason = "it prints its figures")]

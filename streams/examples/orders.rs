@@ -1,8 +1,10 @@
-//! Two joins and a windowed count, under either guarantee. Each record of `orders` is joined with its row in the table `customers` into
-//! `addressed-orders`, and with the `payments` within 150 ms into `paid-orders`. `views` are counted by page and second into `view-counts`.
+//! Two joins and a windowed count, under either guarantee. Each record of `orders` is joined with
+//! its row in the table `customers` into `addressed-orders`, and with the `payments` within 150 ms
+//! into `paid-orders`. `views` are counted by page and second into `view-counts`.
 //!
-//! `cargo run -p streams --example orders -- 127.0.0.1:9092 ./state at_least_once`. No count depends on a join here, so the state is
-//! exact without transactions too; results may then be repeated after a crash.
+//! `cargo run -p streams --example orders -- 127.0.0.1:9092 ./state at_least_once`. No count
+//! depends on a join here, so the state is exact without transactions too; results may then be
+//! repeated after a crash.
 
 use std::error::Error;
 use std::sync::Arc;

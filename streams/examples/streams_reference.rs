@@ -1,4 +1,5 @@
-//! Prints the reference page of a `StreamsApp`'s operations; `cargo xtask generate` writes it to `docs/reference/streams.md`.
+//! Prints the reference page of a `StreamsApp`'s operations; `cargo xtask generate` writes it to
+//! `docs/reference/streams.md`.
 
 use std::io::Write;
 

@@ -1,7 +1,8 @@
 //! WordCount with the DSL: counts the words of the topic `lines` into `word-counts`.
 //!
-//! `cargo run -p streams --example word_count -- 127.0.0.1:9092 ./state`; stop it with Ctrl-C, or kill it: the counts
-//! stay right. Behind the folder it takes `group.protocol=streams` and `processing.guarantee=exactly_once_v2` or `=at_least_once`.
+//! Run with `cargo run -p streams --example word_count -- 127.0.0.1:9092 ./state`. Counts remain
+//! correct after Ctrl-C or a crash. Optional arguments after the directory are
+//! `group.protocol=streams` and `processing.guarantee=exactly_once_v2` or `=at_least_once`.
 #![allow(clippy::print_stdout, reason = "examples print their output")]
 
 use std::error::Error;

@@ -1,4 +1,4 @@
-//! The types of release 0.1, for programs that are written against them. They do not grow: what came later is in [`app_spec`].
+//! The frozen 0.1 types, kept for compatibility. Newer features are in [`app_spec`].
 
 #![allow(deprecated)]
 
@@ -21,7 +21,8 @@ pub fn run_tests(spec: &AppSpec) -> TestReport {
     }
 }
 
-/// Both have the same YAML. Only a step can be wrong here and not there: it may have any number of operations.
+/// Converts through the shared YAML form. Only steps can fail, since 0.1 allows any number of
+/// operations.
 fn current(spec: &AppSpec) -> Result<app_spec::AppSpec, Vec<Diagnostic>> {
     let mut diagnostics = Vec::new();
     for (i, pipeline) in spec.pipelines.iter().enumerate() {
@@ -33,7 +34,7 @@ fn current(spec: &AppSpec) -> Result<app_spec::AppSpec, Vec<Diagnostic>> {
     if !diagnostics.is_empty() {
         return Err(diagnostics);
     }
-    // The commit interval is the worker's to read, and may be longer here.
+    // Only the worker reads the commit interval, and its range is wider in 0.1.
     let processing = spec.processing.clone().map(|p| Processing { commit_interval_ms: None, ..p });
     convert(&AppSpec { processing, ..spec.clone() }, "spec").map_err(|problem| vec![problem])
 }
@@ -46,8 +47,8 @@ fn convert<T: serde::de::DeserializeOwned>(
     converted.map_err(|error| Diagnostic::new(path, error.to_string()))
 }
 
-/// What an app reads, does and writes. Fields that concern only where it runs (replicas, image, …) are left to
-/// whoever runs it and are skipped here.
+/// The inputs, processing and outputs of an app. Deployment fields, such as replicas and image, are
+/// ignored here.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct AppSpec {
@@ -68,7 +69,8 @@ pub struct Processing {
     /// `commit.interval.ms`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub commit_interval_ms: Option<u64>,
-    /// `errors.dead.letter.queue.topic.name`: records that cannot be processed are written here as they were read.
+    /// `errors.dead.letter.queue.topic.name`: records that cannot be processed are written here as
+    /// they were read.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dead_letter_topic: Option<String>,
 }
@@ -101,7 +103,7 @@ pub struct Pipeline {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Sink {
     pub topic: String,
-    /// Default: the serde of the type that keys have.
+    /// Default: the serde for the key type.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<Serde>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -206,7 +208,7 @@ pub struct ToStream {}
 #[serde(deny_unknown_fields)]
 pub struct ToTable {}
 
-/// Records in, records out.
+/// A test with input records and expected output.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AppTest {

@@ -1,6 +1,8 @@
-//! The test driver: runs a topology without a broker, record by record (Kafka's `TopologyTestDriver`).
+//! The test driver: runs a topology without a broker, record by record (Kafka's
+//! `TopologyTestDriver`).
 //!
-//! Topics have one partition; a record is processed to the end, through all subtopologies, before the next.
+//! Topics have one partition; a record is processed to the end, through all subtopologies, before
+//! the next.
 
 use crate::store::{GlobalStores, MemoryStores, StateEngine, StoreError};
 use crate::task::{Restoring, Task, TaskParts, changelog_output, store_specs};
@@ -12,10 +14,10 @@ use protocol::{Str, Uuid};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-/// Most records that one piped record may lead to, against loops through topics.
+/// Maximum records derived from one piped record. Guards against cycles through topics.
 const MAX_STEPS: usize = 1_000_000;
 
-/// Why a topology cannot be driven any further.
+/// A fatal test driver error.
 #[derive(Debug, thiserror::Error)]
 pub enum DriverError {
     #[error(transparent)]
@@ -40,12 +42,12 @@ pub struct TestDriver {
     engine: MemoryStores,
     globals: GlobalStores,
     topic_ids: Arc<BTreeMap<Str, Uuid>>,
-    /// Reading a store needs its task alone.
+    /// Reading a store requires exclusive access to its task.
     tasks: Vec<Mutex<Task>>,
     wall_clock_ms: i64,
     /// Everything that was written, by topic; internal topics too.
     topics: BTreeMap<Str, Vec<Output>>,
-    /// How many records of a topic [`TestDriver::read`] has given out.
+    /// Number of records that [`TestDriver::read`] has returned, by topic.
     read: BTreeMap<Str, usize>,
     offsets: BTreeMap<Str, i64>,
     failures: Vec<Failure>,
@@ -102,7 +104,7 @@ impl TestDriver {
         Ok(())
     }
 
-    /// Writes a record to `topic` and processes all that comes of it.
+    /// Writes a record to `topic` and processes it to completion.
     pub fn pipe(
         &mut self,
         topic: &str,
@@ -130,7 +132,7 @@ impl TestDriver {
         self.process_all(VecDeque::from([first]))
     }
 
-    /// Moves the wall clock, which begins at 0, on by `by_ms`, and calls the timers that it reaches.
+    /// Advances the wall clock, which starts at 0, by `by_ms` and fires due timers.
     pub fn advance_wall_clock(&mut self, by_ms: i64) -> Result<(), DriverError> {
         self.wall_clock_ms = self.wall_clock_ms.saturating_add(by_ms);
         let (mut out, mut queue) = (Vec::new(), VecDeque::new());
@@ -144,7 +146,7 @@ impl TestDriver {
         self.process_all(queue)
     }
 
-    /// Fails once an error handler has said to stop.
+    /// Fails if an error handler has requested a stop.
     fn check_stopped(&mut self) -> Result<(), ProcessError> {
         match self.tasks.iter_mut().find_map(|task| task.get_mut().stopped_by()) {
             Some(failure) => Err(ProcessError::Record(failure.to_string())),
@@ -214,7 +216,7 @@ impl TestDriver {
         Ok(())
     }
 
-    /// The records written to `topic` since the last call.
+    /// Returns the records written to `topic` since the last call.
     pub fn read(
         &mut self,
         topic: &str,
@@ -231,12 +233,13 @@ impl TestDriver {
         Ok(records)
     }
 
-    /// Everything that was written to `topic`, as it was written.
+    /// Returns all raw records written to `topic`.
     pub fn written(&self, topic: &str) -> &[Output] {
         self.topics.get(topic).map_or(&[], Vec::as_slice)
     }
 
-    /// The rows of a store, at most `limit`, in the order of their keys' bytes. Keys of a window store are windowed.
+    /// Returns up to `limit` rows of a store in key byte order. Keys of a window store are
+    /// windowed.
     pub fn rows(&self, store: &str, limit: usize) -> Result<Vec<(Value, Value)>, DriverError> {
         let rows = self.tasks.iter().find_map(|task| task.lock().rows(store, limit));
         let rows = rows.ok_or_else(|| DriverError::UnknownStore(store.to_owned()))??;
@@ -254,12 +257,12 @@ impl TestDriver {
         self.advance_wall_clock(0)
     }
 
-    /// How many records the tasks have left out for having no key or being late.
+    /// Returns the number of records dropped for being late or having no key.
     pub fn dropped_records(&self) -> u64 {
         self.tasks.iter().map(|task| task.lock().counters().dropped).sum()
     }
 
-    /// Records that could not be processed since the last call.
+    /// Returns the records that failed since the last call.
     pub fn take_failures(&mut self) -> Vec<Failure> {
         std::mem::take(&mut self.failures)
     }

@@ -1,39 +1,48 @@
 //! Stream processing: Kafka Streams' DSL, its runtime, and apps declared in YAML.
 //!
-//! It knows the client and the protocol; it must not know Kubernetes, or how YAML files are found and watched.
+//! This crate builds on the client and protocol crates. It must not depend on Kubernetes or on how
+//! YAML files are found and watched.
 //!
 //! * [`StreamsBuilder`], [`KStream`], [`KTable`] (`dsl`): topologies in Rust.
-//! * [`app`]: topologies declared in a `StreamsApp`, with expressions in CEL ([`cel`]), checked before they start.
-//! * [`Topology`] (`topology`): what both compile to. [`Processor`] is the interface of its steps.
+//! * [`app`]: topologies declared in a `StreamsApp`, with expressions in CEL ([`cel`]), checked
+//!   before they start.
+//! * [`Topology`] (`topology`): the compiled form of both. Its steps implement [`Processor`].
 //! * [`TestDriver`]: runs a topology in a test, without a broker.
 //! * [`Worker`] (`runtime`): runs a topology against a cluster, as one of the app's workers.
 //! * [`program`]: the `main` of a program that is such a worker.
 //! * [`query`]: reading an app's stores at any of its workers, in Rust and over HTTP.
-//! * [`Task`] (`task`): one subtopology for one partition; free of I/O but for its state ([`StateStore`], `store`).
+//! * [`Task`] (`task`): one subtopology for one partition. Its only I/O is to its state
+//!   ([`StateStore`], `store`).
 //!
-//! # What is guaranteed
+//! # Guarantees
 //!
-//! Under either [`Guarantee`], state and the input positions it includes are written in one batch, locally and in the changelog, and a
-//! task goes on from the positions of its *state*. So a crash (`kill -9`, a lost volume) neither wipes a store nor counts a record of an
-//! input partition twice. A worker that has lost its partitions without knowing (its process was stopped for a while) cannot spoil the
-//! state: what it still writes to a changelog does not count, and it notices that others have written there.
+//! Under either [`Guarantee`], state and its input positions are written in one batch, locally and
+//! to the changelog, and a task resumes from the positions in its *state*. A crash (`kill -9`, a
+//! lost volume) therefore neither wipes a store nor counts an input record twice. A zombie worker
+//! that lost its partitions while paused cannot corrupt the state: its changelog writes are
+//! ignored, and it detects the other writers.
 //!
-//! [`Guarantee::ExactlyOnceV2`] commits results, repartition records, dead letters, changelogs and the group's offsets in one transaction
-//! for each worker; the local store is written after it. Readers of committed records see each result once, whatever the topology.
+//! [`Guarantee::ExactlyOnceV2`] commits results, repartition records, dead letters, changelogs and
+//! the group's offsets in one transaction for each worker; the local store is written after it.
+//! Readers of committed records see each result once, whatever the topology.
 //!
-//! [`Guarantee::AtLeastOnce`] needs no transaction: output is acknowledged before the positions that include it are written anywhere, and
-//! what came after the last commit is written again after a crash. A task is *repeatable* if it then makes the same output: it reads one
-//! partition and no global table, and has no timer on the wall clock (nor any timer, if it has no store). Its records in repartition
-//! topics carry what they descend from, and readers with a store leave out what was sent twice. So where all tasks are repeatable, all
-//! state is exact, and results in the user's topics are repeated in the same order and with the same values. This takes steps that are
-//! functions of the record and the state: choose transactions for those that read a clock or draw random numbers. Choose them also to rule
-//! out that a changelog is compacted between a crash and its repair, which can leave wrong rows in it.
+//! [`Guarantee::AtLeastOnce`] uses no transactions. Output is acknowledged before its input
+//! positions are stored, and output since the last commit is rewritten after a crash. A task is
+//! *repeatable* if it then produces the same output: it reads one partition and no global table,
+//! and has no wall-clock timer (or no timer at all, if it is stateless). Its repartition records
+//! carry their origin, which stateful readers use to drop duplicates. If all tasks are repeatable,
+//! all state is exact, and results in user topics are repeated with the same order and values. This
+//! requires deterministic steps, so use transactions if a step reads a clock or uses random
+//! numbers. Transactions also prevent the incorrect rows that can remain if a changelog is
+//! compacted between a crash and its repair.
 //!
-//! Where no guarantee is chosen, a worker uses transactions if the app has state or a task that is not repeatable. For state alone it does
-//! without them while the brokers have none, or a worker of release 0.1 is in the group ([`WorkerHandle::guarantee`]). [`ErrorHandlers`] say
-//! what becomes of a record that fails.
+//! By default, a worker uses transactions if the app has state or a non-repeatable task. If state
+//! is the only reason, it runs without them while the brokers do not support them or a 0.1 worker
+//! is in the group ([`WorkerHandle::guarantee`]). [`ErrorHandlers`] determine how failed records
+//! are handled.
 //!
-//! Because positions live with the state, resetting the group's offsets does not process input again: a [`Reset`] does.
+//! Positions are stored with the state, so resetting the group's offsets does not reprocess input.
+//! Use a [`Reset`] instead.
 
 pub mod app;
 pub mod cel;

@@ -1,4 +1,4 @@
-//! A record on its way through the topology.
+//! Records in a topology.
 
 use crate::Value;
 use bytes::Bytes;
@@ -10,8 +10,8 @@ pub type Headers = Arc<[(Str, Option<Bytes>)]>;
 
 /// A record between two processors.
 ///
-/// Below a stream it is an event: `key` and `value`, and `old` is null. Below a table it is a change of a row from
-/// `old` to `value`, where null means that there is no row.
+/// In a stream, a record is an event and `old` is null. In a table, it is a row change from `old`
+/// to `value`, where null means no row.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct Record {
     pub key: Value,
@@ -22,7 +22,7 @@ pub struct Record {
     pub headers: Headers,
 }
 
-/// Where the record that is being processed came from; what it becomes downstream keeps it.
+/// Source position of the current record, inherited by the records derived from it.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct Origin {
     pub topic: Str,

@@ -1,6 +1,7 @@
-//! Makes an app forget its state and read its input again, as Kafka's `kafka-streams-application-reset` does.
+//! Clears an app's state so that it reprocesses its input, like `kafka-streams-application-reset`.
 //!
-//! Workers need not be cleaned up: local state belongs to its changelog by the topic's id, and is cleared when that is another one.
+//! Workers need no cleanup. Local state is tied to its changelog's topic id and is cleared when
+//! that changes.
 
 use crate::Topology;
 use client::{Admin, ApiError, ClientError};
@@ -8,18 +9,19 @@ use protocol::ErrorCode;
 use std::collections::BTreeSet;
 use std::fmt;
 
-/// What the reset of an app does. It is displayed with a line for each topic.
+/// A reset plan. Displays as one line per topic.
 #[derive(Debug)]
 pub struct Reset {
     application_id: String,
     /// The app's internal topics that exist.
     deleted: Vec<String>,
-    /// Topics whose names are like those. The name cannot say whose they are: `a-b-c-changelog` may be of the app `a` or `a-b`.
+    /// Similarly named topics with an ambiguous owner: `a-b-c-changelog` may belong to app `a` or
+    /// `a-b`.
     kept: Vec<String>,
     inputs: BTreeSet<String>,
 }
 
-/// Why an app is not reset.
+/// An error resetting an app.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ResetError {
@@ -51,7 +53,7 @@ impl Reset {
     /// Finds the internal topics of these versions of an app, and changes nothing.
     ///
     /// # Errors
-    /// While the app's group has members, or the brokers cannot be asked.
+    /// If the app's group has members or the brokers are unreachable.
     pub async fn plan(
         admin: &Admin,
         application_id: &str,
@@ -74,12 +76,14 @@ impl Reset {
         Ok(Reset { application_id: application_id.to_owned(), deleted, kept, inputs })
     }
 
-    /// Deletes the internal topics, and the group with its offsets: workers read from the beginning where there are none.
+    /// Deletes the internal topics and the group's offsets, so that workers start from the
+    /// beginning.
     ///
     /// # Errors
-    /// When the brokers refuse or do not answer. A part may be done then; a new reset does the rest.
+    /// If the brokers reject a request or do not respond. Run a new reset to complete a partial
+    /// one.
     pub async fn carry_out(&self, admin: &Admin) -> Result<(), ResetError> {
-        // Topics first: where brokers delete none, the app stays as it was.
+        // Delete topics first, so that nothing changes if topic deletion is disabled.
         if !self.deleted.is_empty() {
             for (topic, outcome) in admin.delete_topics(&self.deleted).await? {
                 match outcome {

@@ -7,7 +7,7 @@ use protocol::{Str, TextKind};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// Longest JSON text that is written. No topic takes as much; a value that refers to one text often may have more.
+/// Maximum serialized JSON size. It exceeds any topic's limit, but shared strings can reach it.
 const MAX_JSON_BYTES: usize = 128 * 1024 * 1024;
 
 /// The format of a topic's keys or values. Null is an absent key or value in each.
@@ -25,11 +25,11 @@ pub enum Serde {
     Boolean,
     /// JSON without a schema.
     Json,
-    /// As they are.
+    /// Raw bytes.
     Bytes,
 }
 
-/// A key or value that is not what its topic's type says.
+/// A key or value that does not match its topic's type.
 #[derive(Debug, thiserror::Error, PartialEq)]
 pub enum SerdeError {
     #[error("{length} bytes are not a {serde}: it has {wanted}")]
@@ -64,7 +64,7 @@ impl Serde {
         Serde::ALL.into_iter().find(|serde| serde.name() == name)
     }
 
-    /// What an expression sees.
+    /// Returns the type seen by expressions.
     pub fn type_of(self) -> Type {
         match self {
             Serde::String => Type::String,
@@ -120,11 +120,11 @@ impl Serde {
     pub fn write(self, value: &Value) -> Result<Option<Bytes>, SerdeError> {
         let bytes = match (self, value) {
             (_, Value::Null) => return Ok(None),
-            // The digits of a long integer as well: programs take them for text.
+            // Includes long integers, which programs see as strings.
             (Serde::String, Value::String(text)) => text.clone().into_bytes(),
             (Serde::Long, Value::Int(value)) => Bytes::copy_from_slice(&value.to_be_bytes()),
             (Serde::Double, Value::Double(value)) => Bytes::copy_from_slice(&value.to_be_bytes()),
-            // JSON writes 1.0 as 1: what was a double there comes back as an int.
+            // JSON writes 1.0 as 1, so a double may be read back as an int.
             (Serde::Double, Value::Int(value)) => {
                 Bytes::copy_from_slice(&(*value as f64).to_be_bytes())
             }
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn every_serde_reads_what_it_wrote() {
+    fn every_serde_round_trips() {
         let map = Map::from([(Str::from("b"), Value::Int(1)), (Str::from("a"), Value::Null)]);
         for (serde, value) in [
             (Serde::String, Value::text("žluťoučký")),
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn broken_input_is_an_error_that_says_what_it_is() {
+    fn invalid_input_gives_descriptive_error() {
         let bad = Bytes::from_static(&[0xff, 0xfe]);
         for serde in [Serde::String, Serde::Long, Serde::Double, Serde::Boolean, Serde::Json] {
             assert!(serde.read(Some(&bad)).is_err(), "{serde}");

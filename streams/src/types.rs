@@ -1,11 +1,11 @@
-//! Static types: what a topic's key and value are, and what an expression yields.
+//! Static types of keys, values and expressions.
 //!
 //! Every type also admits null: a record's key or value may be absent on the wire.
 
 use crate::cel::InnerType;
 use std::fmt;
 
-/// The type of a [`crate::Value`] as far as it is known before the app starts.
+/// The static type of a [`crate::Value`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Type {
     Null,
@@ -18,7 +18,7 @@ pub enum Type {
     List(Box<Type>),
     /// Keys are strings.
     Map(Box<Type>),
-    /// Known only when the record is there: JSON, and whatever is computed from it.
+    /// Known only at runtime: JSON and values derived from it.
     Dyn,
 }
 
@@ -31,13 +31,13 @@ impl Type {
         Type::Map(Box::new(value))
     }
 
-    /// Whether a value of type `self` may stand where `wanted` is asked for. `Dyn` on either side
-    /// is checked when the record is there.
+    /// Returns whether this type is assignable to `wanted`. `Dyn` on either side is checked at
+    /// runtime.
     pub fn fits(&self, wanted: &Type) -> bool {
         InnerType::from(self).fits(&wanted.into())
     }
 
-    /// The type that holds values of both, `None` if only `Dyn` would.
+    /// Returns the common supertype, or `None` if that is only `Dyn`.
     pub fn join(&self, other: &Type) -> Option<Type> {
         InnerType::from(self).join(&other.into()).map(|ty| (&ty).into())
     }

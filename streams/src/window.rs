@@ -9,8 +9,8 @@ const KEY: &str = "key";
 const START: &str = "start";
 const END: &str = "end";
 
-/// A span of event time, in milliseconds since 1970. Tumbling and hopping windows exclude their end; sliding windows and
-/// sessions include it.
+/// A span of event time, in milliseconds since 1970. Tumbling and hopping windows exclude their
+/// end; sliding windows and sessions include it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Window {
     pub start_ms: i64,
@@ -46,7 +46,6 @@ impl Window {
         ))
     }
 
-    /// The type of windowed keys.
     pub(crate) fn key_type() -> Type {
         Type::map(Type::Dyn)
     }
@@ -54,8 +53,9 @@ impl Window {
 
 /// The key of an aggregate in a window.
 ///
-/// [`crate::KStream::to`] writes it as Kafka does for its kind of windows. To read such a topic, give
-/// [`crate::StreamsBuilder::stream_with`] that format: [`Format::time_windowed`] or [`Format::session_windowed`].
+/// [`crate::KStream::to`] writes it as Kafka does for its kind of windows. To read such a topic,
+/// give [`crate::StreamsBuilder::stream_with`] that format: [`Format::time_windowed`] or
+/// [`Format::session_windowed`].
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Windowed<K> {
     pub key: K,
@@ -65,7 +65,7 @@ pub struct Windowed<K> {
 impl<K: Datum> Datum for Windowed<K> {
     const SERDE: Serde = Serde::Json;
 
-    /// That of sessions, which has both ends of any window.
+    /// Uses the session format, which encodes both bounds of any window.
     fn format() -> Format {
         Format::session_windowed(K::format())
     }

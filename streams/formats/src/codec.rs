@@ -16,12 +16,12 @@ use crate::Language;
 use crate::from_connect::decode;
 use crate::writing::Writing;
 
-/// How long a refusal is repeated without asking again. An id that is unknown now may be given out later.
+/// Negative cache lifetime. An unknown id may be assigned later.
 const REFUSAL_LIFETIME: Duration = Duration::from_secs(1);
 /// A codec is for one topic, so its cache has one group.
 const GROUP: &str = "";
 
-/// Where the schema is that values are written in.
+/// Location of the writer schema.
 #[derive(Debug)]
 pub(crate) struct Subject {
     pub name: String,
@@ -29,7 +29,7 @@ pub(crate) struct Subject {
     pub schema: Option<Definition>,
 }
 
-/// What the registry has said about an id.
+/// Cached registry response for an id.
 #[derive(Clone, Debug)]
 struct Answer {
     decoder: Result<Arc<dyn Decoder>, String>,
@@ -42,7 +42,7 @@ pub(crate) struct RegistryCodec {
     client: RegistryClient,
     answers: Mutex<Cache<SchemaId, Answer>>,
     subject: Option<Subject>,
-    /// With the id of its schema.
+    /// The writer and its schema id.
     writing: OnceLock<(i32, Writing)>,
 }
 
@@ -143,7 +143,7 @@ impl Codec for RegistryCodec {
 
     fn read(&self, bytes: &Bytes) -> Result<Value, FormatError> {
         let (id, payload) = split(bytes).map_err(FormatError::Codec)?;
-        // JSON describes itself. Reading it by its schema would lose the properties that this does not list.
+        // JSON is self-describing. Decoding with the schema would drop unlisted properties.
         if self.language == Language::JsonSchema {
             return Ok(Serde::Json.read(Some(&payload))?);
         }

@@ -8,7 +8,7 @@ use streams::{Codec, Format, FormatError, Serde, Type, Value};
 use crate::writing::Writing;
 use crate::{Language, SchemaRegistry};
 
-/// What [`streams::app::compile_app_with`] and [`streams::app::test_app_with`] take.
+/// Registry formats for [`streams::app::compile_app_with`] and [`streams::app::test_app_with`].
 #[derive(Clone, Copy, Debug)]
 pub struct AppFormats;
 
@@ -33,7 +33,7 @@ impl SchemaFormats for AppFormats {
     }
 }
 
-/// Stands for a format in an app's tests: the topic has JSON, of values that fit the schema if the app gives one.
+/// Stand-in format for app tests. Stores JSON, validated against the schema if the app has one.
 #[derive(Debug)]
 struct InTests {
     language: Language,
@@ -49,7 +49,7 @@ impl Codec for InTests {
         Type::Dyn
     }
 
-    /// So that the tests run the topology that a worker runs.
+    /// Ensures that tests run the same topology as a worker.
     fn uses_registry(&self) -> bool {
         true
     }

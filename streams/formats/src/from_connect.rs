@@ -1,4 +1,4 @@
-//! From Connect's values to Streams'.
+//! Converts Connect values to Streams values.
 
 use std::sync::Arc;
 
@@ -49,7 +49,8 @@ fn value(data: &Data, schema: Option<&Schema>) -> Result<Value, String> {
     })
 }
 
-/// An Avro union has only the member that is set. The members of a `oneof` are fields of their message.
+/// An Avro union has only the member that is set. The members of a `oneof` are fields of their
+/// message.
 fn fields(record: &Struct) -> Result<Map, String> {
     let (mut map, is_union) = (Map::new(), avro::is_union(record.schema()));
     for (field, data) in record.schema().fields().iter().zip(record.values()) {

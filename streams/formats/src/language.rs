@@ -1,11 +1,11 @@
-//! The languages of schemas, and how each maps its types.
+//! Schema languages and their type mappings.
 
 use connect_formats::avro::Avro;
 use connect_formats::format::Format;
 use connect_formats::json::JsonSchema;
 use connect_formats::protobuf::Protobuf;
 
-/// The language of a schema, with the encoding that goes with it.
+/// A schema language and its encoding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Language {
@@ -18,7 +18,7 @@ impl Language {
     pub(crate) const ALL: [Language; 3] =
         [Language::Avro, Language::Protobuf, Language::JsonSchema];
 
-    /// As a `StreamsApp` has it.
+    /// Returns the name used in a `StreamsApp`.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Language::Avro => "avro",
@@ -27,7 +27,7 @@ impl Language {
         }
     }
 
-    /// Null stays null, and types keep their full names, so that a value is written as it was read.
+    /// Preserves nulls and full type names, so that values round-trip.
     pub(crate) fn format(self) -> Box<dyn Format> {
         match self {
             Language::Avro => {

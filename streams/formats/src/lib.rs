@@ -1,15 +1,17 @@
-//! Avro, Protobuf and JSON Schema in a schema registry's wire format, as formats of Streams' topics.
+//! Avro, Protobuf and JSON Schema in a schema registry's wire format, as formats of Streams'
+//! topics.
 //!
-//! * [`SchemaRegistry`]: makes the formats for a topology in Rust.
-//! * [`AppFormats`]: makes them for a `StreamsApp`.
+//! * [`SchemaRegistry`]: creates formats for a Rust topology.
+//! * [`AppFormats`]: creates formats for a `StreamsApp`.
 //!
-//! The encodings and the registry's client are those of Connect; `from_connect` and `to_connect` translate between its values and Streams'.
-//! The crate must not know the worker of either.
+//! The encodings and registry client are shared with Connect. `from_connect` and `to_connect`
+//! convert the values. This crate must not depend on either worker.
 //!
 //! # Invariants
-//! * Reading and writing do no I/O. The worker has a codec fetch what it lacks first ([`streams::Codec::fetch`]).
-//! * A record fails only for what the registry has said about its schema, never because the registry has said nothing.
-//! * A value that is read has no bytes in it, so that stores and repartition topics can keep it as JSON.
+//! * Reading and writing do no I/O. The worker fetches missing schemas first
+//!   ([`streams::Codec::fetch`]).
+//! * A registry response can fail a record, but an unavailable registry cannot.
+//! * Decoded values contain no raw bytes, so stores and repartition topics can hold them as JSON.
 
 mod codec;
 mod declared;

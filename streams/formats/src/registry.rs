@@ -1,4 +1,4 @@
-//! A registry, as the maker of formats.
+//! Factory for registry-backed formats.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::Language;
 use crate::codec::{RegistryCodec, Subject};
 use crate::writing::Writing;
 
-/// Each instance is asked once. The worker shows the failure, and asks again.
+/// One attempt per instance. The worker reports the failure and retries.
 const PATIENCE: Patience = Patience {
     connect_timeout: Duration::from_secs(5),
     read_timeout: Duration::from_secs(25),
@@ -20,7 +20,7 @@ const PATIENCE: Patience = Patience {
 };
 const DEFAULT_CACHE_SIZE: usize = 1_000;
 
-/// Makes formats whose schemas are in one registry. Nothing is asked of it until a worker runs.
+/// Creates formats backed by one schema registry, which is not contacted until a worker runs.
 ///
 /// ```
 /// use streams::{Serde, StreamsBuilder, Value};
@@ -40,7 +40,8 @@ pub struct SchemaRegistry {
 }
 
 impl SchemaRegistry {
-    /// `urls` are those of its instances, with commas between them. Each may have a user and a password, which no error repeats.
+    /// Creates a factory from comma-separated instance URLs. Credentials in a URL never appear in
+    /// errors.
     pub fn new(urls: &str) -> Result<SchemaRegistry, RegistryError> {
         let urls = urls.split(',').map(str::trim).filter(|url| !url.is_empty());
         let endpoints: Vec<_> = urls.map(Endpoint::parse).collect::<Result<_, _>>()?;
@@ -50,19 +51,20 @@ impl SchemaRegistry {
         Ok(SchemaRegistry { endpoints, cache_size: DEFAULT_CACHE_SIZE })
     }
 
-    /// How many schemas each reader remembers; by default 1,000.
+    /// Sets the number of schemas that each reader caches. Default: 1,000.
     #[must_use]
     pub fn with_cache_size(self, cache_size: usize) -> SchemaRegistry {
         SchemaRegistry { cache_size, ..self }
     }
 
-    /// A format for a source or table: it reads each record by the schema that the record names.
+    /// Returns a format for a source or table, which decodes each record with its writer schema.
     pub fn reader(&self, language: Language) -> Result<Format, RegistryError> {
         self.format(language, None)
     }
 
-    /// A format for a sink. It registers `schema` under `subject`; without one, it takes the subject's latest version when the first
-    /// worker starts. All sinks of a topology that have one subject must give the same `schema`, or its workers fail.
+    /// Returns a format for a sink, which registers `schema` under `subject`. Without a schema, it
+    /// uses the subject's latest version when the first worker starts. Sinks that share a subject
+    /// must use the same `schema`, or the topology's workers fail.
     pub fn writer(
         &self,
         language: Language,

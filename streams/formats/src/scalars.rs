@@ -1,4 +1,4 @@
-//! Which of Streams' numbers, texts and bytes fit which of Connect's types.
+//! Converts Streams scalars to Connect types.
 
 use connect_api::{Schema, Type, Value as Data, base64, logical};
 use protocol::TextKind;
@@ -52,7 +52,7 @@ pub(crate) fn scalar(value: &Value, schema: &Schema) -> Result<Data, String> {
     }
 }
 
-/// Nothing is rounded.
+/// Never rounds.
 fn decimal(value: &Value, scale: i32) -> Result<Data, String> {
     let unscaled = match value {
         Value::String(digits) => logical::decimal_from_str(digits, scale),

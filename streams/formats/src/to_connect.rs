@@ -1,4 +1,4 @@
-//! From Streams' values to Connect's values of a given schema.
+//! Converts Streams values to Connect values of a given schema.
 
 use connect_api::{Field, Schema, Struct, Type, Value as Data};
 use connect_formats::format::FormatError;
@@ -8,7 +8,7 @@ use streams::{Map, Serde, Value};
 
 use crate::scalars::scalar;
 
-/// Most memory that a converted value may take. One that refers to the same list often may be far larger than it looks.
+/// Memory limit for a converted value. Shared lists can expand greatly during conversion.
 const MAX_BYTES: usize = 512 * 1024 * 1024;
 
 type Converted<T = Data> = Result<T, FormatError>;
@@ -58,7 +58,7 @@ impl Converter {
         }
     }
 
-    /// Streams' maps have text as keys; other keys are their JSON.
+    /// Streams maps have string keys, so other key types are represented as JSON.
     fn key(&mut self, key: &Str, schema: &Schema) -> Converted {
         if matches!(schema.type_(), Type::String | Type::Bytes) {
             return self.any(&Value::String(key.clone()), schema);

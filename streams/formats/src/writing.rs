@@ -12,7 +12,8 @@ use crate::to_connect::to_connect;
 #[derive(Debug)]
 pub(crate) struct Writing {
     decoder: Box<dyn Decoder>,
-    /// `None` for JSON, which is written as it is: Connect would write null for each property that is absent.
+    /// `None` for JSON, which is written as it is: Connect would write null for each property that
+    /// is absent.
     encoder: Option<(Schema, Box<dyn Encoder>)>,
 }
 
@@ -44,7 +45,7 @@ impl Writing {
         written.map_err(|error| FormatError::Codec(format!("it does not fit its schema: {error}")))
     }
 
-    /// What a reader gets when `value` is written.
+    /// Returns `value` after an encode and decode round trip.
     pub(crate) fn as_read(&self, value: &Value) -> Result<Value, FormatError> {
         let mut payload = Vec::new();
         self.write(value, &mut payload)?;

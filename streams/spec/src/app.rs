@@ -1,14 +1,14 @@
-//! An app as a whole.
+//! The top-level app specification.
 
 use serde::{Deserialize, Serialize};
 
 use crate::{AppTest, Pipeline, Processing, SchemaRegistry, Source, Table};
 
-/// Most sources, tables, pipelines or tests of an app, and most steps of a pipeline.
+/// Maximum number of sources, tables, pipelines or tests per app, and of steps per pipeline.
 pub const MAX_PARTS: usize = 64;
 
-/// What an app reads, does and writes. Fields that concern only where it runs (replicas, image, …) are left to whoever runs it,
-/// and are skipped here.
+/// The inputs, processing and outputs of an app. Deployment fields, such as replicas and image, are
+/// ignored here.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]

@@ -1,10 +1,10 @@
-//! The documentation of the operations, as their schemas have it.
+//! Operation documentation extracted from the schemas.
 
 use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
 use serde_json::Value;
 
-/// What an operation does, and its fields.
+/// Description of an operation and its fields.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Description {
@@ -16,7 +16,7 @@ pub struct Description {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Field {
-    /// Such as `where` or `branches[].name`.
+    /// Field path, such as `where` or `branches[].name`.
     pub path: String,
     pub required: bool,
     pub about: String,

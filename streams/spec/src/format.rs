@@ -1,11 +1,11 @@
-//! How keys and values are written in topics.
+//! Serialization formats of keys and values.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 macro_rules! value_types {
     ($($variant:ident = $name:literal,)*) => {
-        /// How the bytes of a key or value are understood.
+        /// Serialization format of a key or value.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
         #[non_exhaustive]
         pub enum ValueType {
@@ -13,7 +13,7 @@ macro_rules! value_types {
         }
 
         impl ValueType {
-            /// As it is written in YAML.
+            /// Returns the name used in YAML.
             pub fn name(self) -> &'static str {
                 match self {
                     $(ValueType::$variant => $name,)*
@@ -55,11 +55,13 @@ value_types! {
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct SchemaRegistry {
-    /// URLs of its instances, with commas between them. That of a SchemaRegistry `demo` is `http://demo-registry:8081`.
+    /// Comma-separated URLs of the registry instances. For a SchemaRegistry named `demo`, use
+    /// `http://demo-registry:8081`.
     #[schemars(length(min = 1, max = 2048))]
     pub url: String,
-    /// Name of a Secret whose key `basic.auth.user.info` has `USER:PASSWORD` for the registry. Workers read it at their start, from
-    /// the environment variable `VLTAVA_SCHEMA_REGISTRY_USER_INFO`; outside Kubernetes, set that yourself.
+    /// Name of a Secret with `USER:PASSWORD` for the registry in the key `basic.auth.user.info`.
+    /// Workers read it at startup from the environment variable `VLTAVA_SCHEMA_REGISTRY_USER_INFO`.
+    /// Outside Kubernetes, set that variable directly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
     pub credentials_secret: Option<String>,

@@ -1,4 +1,4 @@
-//! What an application reads.
+//! Application inputs.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -10,20 +10,20 @@ use crate::{Cel, Name, TopicName, ValueType};
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Source {
-    /// Name by which pipelines read it.
+    /// Name that pipelines use to refer to the source.
     pub name: Name,
     /// Topic to read.
     pub topic: TopicName,
-    /// Type of the keys: `string`, `long`, `int`, `short`, `double`, `float`, `boolean`, `uuid`, `bytes`, `void` or a list such as
-    /// `list(int)`, as Kafka's serializers write them; `json`; or `avro`, `protobuf` or `jsonSchema`, with a schema registry.
-    /// Default: `string`.
+    /// Type of the keys: `string`, `long`, `int`, `short`, `double`, `float`, `boolean`, `uuid`,
+    /// `bytes`, `void` or a list such as `list(int)`, as Kafka's serializers write them; `json`; or
+    /// `avro`, `protobuf` or `jsonSchema`, with a schema registry. Default: `string`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<ValueType>,
     /// Type of the values, as for keys.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<ValueType>,
-    /// CEL expression of a record's event time: milliseconds since 1970, a `timestamp(…)`, or text as RFC 3339 has it. Default: the
-    /// timestamp that the record has in the topic.
+    /// CEL expression for a record's event time: milliseconds since the Unix epoch, a
+    /// `timestamp(…)` or an RFC 3339 string. Default: the record's Kafka timestamp.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timestamp: Option<Cel>,
 }
@@ -33,32 +33,32 @@ pub struct Source {
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Table {
-    /// Name by which pipelines read it; it also names the table's state.
+    /// Name that pipelines use to refer to the table. It also names the state store.
     pub name: Name,
     /// Topic to read.
     pub topic: TopicName,
-    /// Type of the keys: `string`, `long`, `int`, `short`, `double`, `float`, `boolean`, `uuid`, `bytes`, `void` or a list such as
-    /// `list(int)`, as Kafka's serializers write them; `json`; or `avro`, `protobuf` or `jsonSchema`, with a schema registry.
-    /// Default: `string`.
+    /// Type of the keys: `string`, `long`, `int`, `short`, `double`, `float`, `boolean`, `uuid`,
+    /// `bytes`, `void` or a list such as `list(int)`, as Kafka's serializers write them; `json`; or
+    /// `avro`, `protobuf` or `jsonSchema`, with a schema registry. Default: `string`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<ValueType>,
     /// Type of the values, as for keys.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<ValueType>,
-    /// Keeps the rows that each key has had for this long, such as `1h`. A stream that is joined with the table finds the row of each
-    /// record's time, and an update that comes out of order changes no join of tables and no aggregate. Default: only the row that came
-    /// last is kept.
+    /// History retention of a versioned table, such as `1h`. Stream-table joins use the row as of
+    /// each record's timestamp, and table-table joins and aggregates ignore out-of-order updates.
+    /// Default: only the last row received is kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub versioned: Option<crate::Duration>,
-    /// Gives every worker all rows. A stream is then joined with the row of any key, without a repartition topic; the table has no
-    /// other use in pipelines. Default: false.
+    /// Replicates all rows to every worker, so that a stream can join on any key without
+    /// repartitioning. Pipelines can use a global table only in such joins. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub global: Option<bool>,
-    /// Lets the table be read over HTTP, at every worker. Default: false.
+    /// Makes the table queryable over HTTP on every worker. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub query: Option<bool>,
-    /// CEL expression of a record's event time: milliseconds since 1970, a `timestamp(…)`, or text as RFC 3339 has it. Default: the
-    /// timestamp that the record has in the topic.
+    /// CEL expression for a record's event time: milliseconds since the Unix epoch, a
+    /// `timestamp(…)` or an RFC 3339 string. Default: the record's Kafka timestamp.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timestamp: Option<Cel>,
 }

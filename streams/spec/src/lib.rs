@@ -1,16 +1,16 @@
-//! The specification of a Streams app: what a person writes below `spec` of a `StreamsApp`. The custom resource, the checker, the
-//! compiler and the reference page are all made from these types.
+//! The `spec` of a `StreamsApp`. The custom resource, checker, compiler and reference page are all
+//! derived from these types.
 //!
-//! **Contents.** [`AppSpec`] is the whole. It reads [`Source`]s and [`Table`]s, works on their records in [`Pipeline`]s of [`Step`]s,
-//! each with one [`Operation`] (one file each in [`operations`]), and carries [`AppTest`]s.
+//! **Contents.** [`AppSpec`] is the root. It has [`Source`]s and [`Table`]s as inputs,
+//! [`Pipeline`]s of [`Step`]s with one [`Operation`] each (see [`operations`]), and [`AppTest`]s.
 //!
-//! **Must not know**: Kubernetes' clients, how expressions are evaluated, how an app runs.
+//! **Must not depend on** Kubernetes clients, expression evaluation or the runtime.
 //!
 //! **Invariants**
-//! - Every field carries a sentence: it is what `kubectl explain` and the reference page show.
-//! - Every struct can grow: it is `#[non_exhaustive]`, and programs make one by deserializing it.
-//! - A field that was left out is left out when the spec is written again, and fields keep their order. The operator restarts
-//!   workers when that text changes.
+//! - Every field is documented, for `kubectl explain` and the reference page.
+//! - Every struct is `#[non_exhaustive]` and is constructed by deserialization.
+//! - Serialization preserves field order and omitted fields, because the operator restarts workers
+//!   when the serialized spec changes.
 
 mod app;
 mod describe;

@@ -11,7 +11,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::operations::TypeVisitor;
 use crate::{MAX_PARTS, Name, Operation};
 
-/// One step. The name is mandatory because it names the step's state, which must survive every edit.
+/// One step. The name is mandatory because it names the step's state, which must survive every
+/// edit.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Step {
@@ -21,7 +22,7 @@ pub struct Step {
     pub query: bool,
 }
 
-/// `a, b or c`.
+/// Lists the operations as `a, b or c`.
 fn all_operations() -> String {
     match Operation::NAMES {
         [others @ .., last] => format!("{} or {last}", others.join(", ")),
@@ -94,7 +95,8 @@ fn unknown_operation<E: de::Error>(step: &Name, key: &str) -> E {
     E::custom(format!("the step `{step}` has an {}", E::unknown_field(key, Operation::NAMES)))
 }
 
-/// A key of a step. Once the step's name is known, an unknown key is refused while it is read, so that the error has its line.
+/// A key of a step. Once the step's name is known, unknown keys are rejected during parsing so that
+/// the error has a line number.
 struct Key<'a> {
     step: Option<&'a Name>,
 }
@@ -115,14 +117,15 @@ impl<'de> de::DeserializeSeed<'de> for Key<'_> {
     }
 }
 
-/// The API server refuses a definition with a rule whose estimated cost, over all the steps that there may be, is above this.
+/// The API server's limit on a rule's estimated cost, summed over the maximum number of steps.
 const MAX_RULE_COST: usize = 10_000_000;
-/// More than it estimates for one `has` and one round of `exists_one`.
+/// Upper bound on the estimated cost of one `has` and one `exists_one` iteration.
 const COST_OF_AN_OPERATION: usize = 20;
 const _: () =
     assert!(MAX_PARTS * MAX_PARTS * Operation::NAMES.len() * COST_OF_AN_OPERATION < MAX_RULE_COST);
 
-/// A structural schema has no alternatives of different fields: every operation is a field, and a rule allows only one.
+/// Structural schemas cannot express unions, so each operation is a field and a rule allows only
+/// one.
 impl JsonSchema for Step {
     fn schema_name() -> Cow<'static, str> {
         "Step".into()
@@ -172,7 +175,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_step_is_written_as_it_was_read() {
+    fn step_round_trips() {
         let text = r#"{"name":"big","filter":{"where":"value > 1"}}"#;
         let step: Step = serde_json::from_str(text).unwrap();
         assert_eq!(step.operation.name(), "filter");
@@ -180,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn a_step_without_exactly_one_operation_is_named() {
+    fn error_names_step_without_exactly_one_operation() {
         for (step, message) in [
             (json!({"name": "x"}), "the step `x` does nothing: give it one of mapValues, map, "),
             (json!({"name": "x", "count": null}), "the step `x` does nothing"),

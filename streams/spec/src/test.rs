@@ -1,4 +1,4 @@
-//! Tests that an application carries: records in, records out.
+//! Tests embedded in an application.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -12,21 +12,21 @@ pub struct AppTest {
     /// Name of the test.
     #[schemars(length(min = 1, max = 63))]
     pub name: String,
-    /// Records that are read, in this order.
+    /// Input records, in order.
     #[schemars(length(min = 1, max = 1024))]
     pub input: Vec<TestInput>,
-    /// Records that must be written, in this order for each topic, and no others.
+    /// The exact expected output records, in order for each topic.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1024))]
     pub expect: Vec<TestOutput>,
 }
 
-/// One record that a test reads.
+/// An input record of a test.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct TestInput {
-    /// Source or table that reads it, by name.
+    /// Name of the source or table that receives the record.
     #[schemars(length(min = 1, max = 63))]
     pub from: String,
     /// Key, as a literal of the source's type. Default: null.
@@ -43,12 +43,12 @@ pub struct TestInput {
     pub timestamp: Option<i64>,
 }
 
-/// One record that a test must see written.
+/// An expected output record of a test.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct TestOutput {
-    /// Topic that it is written to.
+    /// Expected topic.
     #[schemars(length(min = 1, max = 249))]
     pub to: String,
     /// Key, as a literal. Default: null.

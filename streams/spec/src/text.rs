@@ -1,4 +1,4 @@
-//! Texts whose form the schema limits.
+//! String types with schema constraints.
 
 use std::borrow::Cow;
 use std::fmt;

@@ -1,4 +1,4 @@
-//! Spec → topology.
+//! Compiles a spec into a topology.
 
 use super::compiler::{Compiler, Topics};
 use super::formats::{NO_SCHEMA_FORMATS, SchemaFormats, Schemas};
@@ -6,13 +6,13 @@ use super::{Diagnostic, inputs, pipeline, processing, queries, tests_check};
 use crate::topology::Topology;
 use app_spec::{AppSpec, MAX_PARTS};
 
-/// Checks the whole spec and builds its topology. All that is wrong is reported at once, but for what follows
-/// from an earlier mistake in the same pipeline.
+/// Validates the spec and builds its topology. Reports all errors, except those caused by an
+/// earlier error in the same pipeline.
 pub fn compile_app(spec: &AppSpec) -> Result<Topology, Vec<Diagnostic>> {
     compile_app_with(spec, &NO_SCHEMA_FORMATS)
 }
 
-/// [`compile_app`] for an app that may use a schema registry. The registry is not asked.
+/// Like [`compile_app`], with schema registry formats. Does not contact the registry.
 pub fn compile_app_with(
     spec: &AppSpec,
     formats: &dyn SchemaFormats,

@@ -1,4 +1,4 @@
-//! What is known while an app is compiled: its names, its topics, and its mistakes so far.
+//! Compiler state: names, topics and diagnostics.
 
 use super::formats::Schemas;
 use super::{Diagnostic, Ending, Flow};
@@ -14,12 +14,12 @@ pub(super) struct Compiler<'a> {
     pub schemas: Schemas<'a>,
     pub graph: GraphBuilder,
     pub diagnostics: Vec<Diagnostic>,
-    /// What pipelines and steps can read: `None` for one that has mistakes, which are reported where they are.
+    /// Inputs available to pipelines and steps. `None` if an error was already reported for one.
     pub flows: BTreeMap<String, Option<Flow>>,
     pub globals: BTreeMap<String, GlobalRows>,
     /// Which flows are read.
     pub used: HashSet<String>,
-    /// The pipelines whose last step is an end.
+    /// Pipelines that end in a terminal step.
     pub endings: HashMap<String, Ending>,
     pub topics: Topics,
     /// Where each name was first used.
@@ -32,7 +32,7 @@ pub(super) struct Topics {
     /// By the name of the source or table.
     pub read: BTreeMap<String, (String, (Format, Format))>,
     pub written: BTreeMap<String, (Format, Format)>,
-    /// The `keySchema` and `valueSchema` of those that are written.
+    /// The `keySchema` and `valueSchema` of each output topic.
     pub schemas: BTreeMap<String, [Option<String>; 2]>,
 }
 
@@ -56,7 +56,7 @@ impl<'a> Compiler<'a> {
         self.diagnostics.push(Diagnostic::new(path, message));
     }
 
-    /// Takes a name for the thing at `path`; names are unique in the whole app, since they name state.
+    /// Reserves a name for the item at `path`. Names identify state, so they are unique in the app.
     pub(super) fn take_name(&mut self, name: &str, path: &str) -> bool {
         if let Err(error) = check_name(name) {
             self.report(format!("{path}.name"), error.to_string());
@@ -114,7 +114,6 @@ impl<'a> Compiler<'a> {
         fits
     }
 
-    /// Compiles an expression, or reports what is wrong with it.
     pub(super) fn expression(
         &mut self,
         source: &str,
@@ -134,7 +133,7 @@ impl From<TopologyError> for Diagnostic {
     }
 }
 
-/// `there is no <what> `name`; did you mean …?` or what there is.
+/// Formats an unknown-name error with a suggestion or the list of known names.
 pub(super) fn unknown<'n>(
     what: &str,
     name: &str,

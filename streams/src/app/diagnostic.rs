@@ -1,14 +1,14 @@
-//! What is wrong with a declared app, and where.
+//! Diagnostics for declarative apps.
 
 use crate::cel::Problem;
 use std::fmt;
 
-/// One thing to correct.
+/// An error in an app's spec.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Diagnostic {
-    /// Where in the spec, for instance `pipelines[0].steps[1].filter.where`.
+    /// Path in the spec, such as `pipelines[0].steps[1].filter.where`.
     pub path: String,
-    /// What is wrong and what to do.
+    /// The problem and how to fix it.
     pub message: String,
     /// Line within the expression, from 1; 0 when the whole field is meant.
     pub line: u32,

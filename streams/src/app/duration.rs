@@ -1,4 +1,4 @@
-//! Lengths of time as people write them.
+//! Duration parsing.
 
 use super::StepCompiler;
 use super::compiler::Compiler;
@@ -6,7 +6,7 @@ use std::time::Duration;
 
 const SECONDS_PER_DAY: u64 = 24 * 60 * 60;
 
-/// A duration of CEL in whole milliseconds, which days may precede.
+/// Parses a CEL duration in whole milliseconds, optionally preceded by days.
 fn parse(text: &str) -> Option<Duration> {
     let (days, rest) = match text.trim().split_once('d') {
         Some((days, "")) => (days, "0"),
@@ -35,7 +35,7 @@ impl Compiler<'_> {
 }
 
 impl StepCompiler<'_, '_> {
-    /// Its milliseconds fit an `i64`.
+    /// Parses a duration whose milliseconds fit in an `i64`.
     pub(crate) fn duration(&mut self, text: &str, field: &str) -> Option<Duration> {
         parse(text).or_else(|| self.refuse(field, no_duration(text)))
     }

@@ -1,13 +1,13 @@
-//! Which state of a running app survives an edit of it.
+//! State compatibility between two versions of an app.
 //!
-//! State is found by its name, so this compares the stores and repartition topics of one name. It does not look at expressions: a store
-//! whose step now computes something else is kept, with the rows that it has.
+//! Stores and repartition topics are matched by name. Expressions are not compared, so a store
+//! keeps its rows when its step's logic changes.
 
 use crate::topology::{NodeId, NodeKind, RowLayout, StoreDefinition, Topic, Topology};
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// What an edit does to a store or a repartition topic.
+/// The effect of an edit on a store or repartition topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct StateChange {
@@ -27,11 +27,11 @@ pub enum StateKind {
 #[non_exhaustive]
 pub enum Fate {
     Kept,
-    /// It begins empty.
+    /// Starts empty.
     New,
-    /// The edited app does not use it; records that wait in such a repartition topic are never processed.
+    /// No longer used. Pending records in a dropped repartition topic are never processed.
     Dropped,
-    /// The edited app would misread what is there. The text says what has changed.
+    /// The edited app would misread the existing data. The string describes the change.
     Incompatible(String),
 }
 
@@ -71,7 +71,7 @@ pub fn state_changes(running: &Topology, edited: &Topology) -> Vec<StateChange> 
     fates.into_iter().map(change).collect()
 }
 
-/// What decides how state is read, by the name of each property. The edited version may only leave one out.
+/// Named properties that determine how state is read. An edit may only omit them.
 type Layout = BTreeMap<&'static str, String>;
 
 fn fate(old: &Layout, new: &Layout) -> Fate {
@@ -111,7 +111,7 @@ fn layouts(topology: &Topology) -> BTreeMap<(StateKind, String), Layout> {
 }
 
 fn store_properties(topology: &Topology, index: usize, store: &StoreDefinition) -> Layout {
-    // In another format, the keys would come to other tasks than those that have their rows.
+    // A different key format would route keys away from the tasks that hold their rows.
     let (own, in_topic) = (&store.key, topology.store_partition_key(index, store.key.clone()));
     let key = if in_topic == *own {
         own.to_string()
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn names_and_types_decide() {
+    fn compatibility_depends_on_names_and_types() {
         let running = app("{name: g, groupBy: {key: value}}, {name: c, count: {}}");
         let edit = |steps| changes(&running, &app(steps));
         assert_eq!(
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn chosen_partitions_may_not_change() {
+    fn explicit_partition_count_may_not_change() {
         let with = |fields| app(&format!("{{name: r, repartition: {{{fields}}}}}"));
         assert!(
             changes(&with("partitions: 2"), &with("partitions: 3"))[0]
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn the_size_of_windows_may_not_change_and_their_retention_may() {
+    fn window_retention_may_change_but_size_may_not() {
         let with = |size_ms, retention_ms| {
             let mut graph = GraphBuilder::new();
             graph.read_stream("in", "in", Serde::String, Serde::String);

@@ -1,14 +1,14 @@
-//! Whether an edit of a declared app may replace the version that runs.
+//! Validates an edit of a declarative app against the running version.
 
 use super::{Diagnostic, Fate, StateChange, StateKind, state_changes};
 use crate::Topology;
 use app_spec::AppSpec;
 
-/// Compares an edited app, which was compiled from `spec`, with the version that runs. Returns a sentence for each part of the state that
-/// the edit abandons or begins anew.
+/// Compares the edited app, compiled from `spec`, with the running version. Returns a message for
+/// each piece of state that the edit drops or creates.
 ///
 /// # Errors
-/// The tables and steps of `spec` that would misread their state.
+/// If tables or steps of `spec` would misread their existing state.
 pub fn check_edit(
     running: &Topology,
     edited: &Topology,
@@ -41,7 +41,8 @@ fn note(change: &StateChange) -> Option<String> {
     Some(format!("the {} `{}` {outcome}", change.kind, change.name))
 }
 
-/// The path and name of the table or step that some state belongs to. State has its owner's name, perhaps with a suffix.
+/// The path and name of the table or step that some state belongs to. State has its owner's name,
+/// perhaps with a suffix.
 fn owner<'a>(spec: &'a AppSpec, state: &str) -> Option<(String, &'a str)> {
     let tables = spec.tables.iter().enumerate();
     let tables = tables.map(|(i, table)| (format!("tables[{i}]"), &*table.name));
@@ -74,7 +75,7 @@ pipelines: [{{name: p, from: in, steps: [{steps}], to: {{topic: out}}}}]"
     }
 
     #[test]
-    fn state_that_is_abandoned_or_new_is_named() {
+    fn reports_dropped_and_new_state() {
         let running = app("string", "{name: g, groupBy: {key: value}}, {name: c, count: {}}");
         assert_eq!(check(&running, &running), Ok(Vec::new()));
         let edited = app("string", "{name: h, groupBy: {key: value}}, {name: d, count: {}}");
@@ -89,7 +90,7 @@ pipelines: [{{name: p, from: in, steps: [{steps}], to: {{topic: out}}}}]"
     }
 
     #[test]
-    fn a_join_may_change_its_window_and_not_the_type_of_its_records() {
+    fn join_may_change_window_but_not_record_type() {
         let join = |right, within| {
             let join = format!("join: {{with: right, within: {within}, value: left}}");
             app(right, &format!("{{name: j, filter: {{where: 'true'}}}}, {{name: j-2, {join}}}"))

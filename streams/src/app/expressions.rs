@@ -1,4 +1,4 @@
-//! Compiled expressions as the functions that a topology's steps call.
+//! Adapts compiled expressions to step functions.
 
 use crate::Value;
 use crate::cel::{Bindings, Expression};
@@ -6,7 +6,7 @@ use crate::processor::{AggregateFn, Predicate, ProcessError, ValueFn, ValuesFn};
 use crate::record::{Origin, Record};
 use std::sync::Arc;
 
-/// The variables of a record. `agg` is null where there is none.
+/// Binds a record's variables. `agg` is null outside aggregations.
 pub(crate) fn bindings<'a>(record: &'a Record, agg: &'a Value, origin: &'a Origin) -> Bindings<'a> {
     Bindings {
         key: &record.key,
@@ -47,7 +47,7 @@ pub(crate) fn aggregate(expression: Expression) -> AggregateFn {
     Arc::new(move |record, so_far, origin| Ok(expression.eval(&bindings(record, so_far, origin))?))
 }
 
-/// The value of an expression that uses no record (an aggregate's `init`).
+/// Evaluates an expression that needs no record, such as an aggregate's `init`.
 pub(crate) fn constant(expression: &Expression) -> Result<Value, String> {
     let (record, origin) = (Record::default(), Origin::default());
     expression.eval(&bindings(&record, &Value::Null, &origin)).map_err(|e| e.to_string())

@@ -1,4 +1,4 @@
-//! What flows between two steps of a pipeline.
+//! The data flow between two pipeline steps.
 
 use crate::Type;
 use crate::cel::Scope;
@@ -9,11 +9,11 @@ use std::sync::Arc;
 /// Decides which operations may follow.
 #[derive(Clone, Debug)]
 pub(crate) enum Shape {
-    /// Events; `key_changed` since they were read, so that grouping repartitions.
+    /// A stream. If `key_changed` since the source topic, grouping must repartition.
     Stream { key_changed: bool },
     /// The latest value of each key, and its changes.
     Table,
-    /// What count, aggregate and reduce take.
+    /// The input of count, aggregate and reduce.
     Grouped(Arc<dyn Groups>),
 }
 
@@ -39,7 +39,7 @@ pub(crate) struct Flow {
 }
 
 impl Flow {
-    /// Every flow with keys of its own is made here; one that keeps its keys is made by `Flow { node, ..flow }`.
+    /// Creates a flow with new keys. Use `Flow { node, ..flow }` to preserve keys.
     pub(crate) fn new(node: NodeId, shape: Shape, (key, value): (Type, Type)) -> Flow {
         Flow { node, shape, key, value, key_in_window: None }
     }
@@ -52,7 +52,7 @@ impl Flow {
         matches!(self.shape, Shape::Table)
     }
 
-    /// The variables that expressions have here.
+    /// Returns the variables available to expressions.
     pub(crate) fn scope(&self) -> Scope {
         let (key, value) = self.types();
         self.with_window(match &self.shape {
@@ -62,7 +62,7 @@ impl Flow {
         })
     }
 
-    /// If the keys are windowed, `scope` with `key` and `window` as their two parts.
+    /// Splits a windowed key into `key` and `window` in `scope`.
     pub(crate) fn with_window(&self, scope: Scope) -> Scope {
         match &self.key_in_window {
             Some(key) => scope.with_window(key.clone()),

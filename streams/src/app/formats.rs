@@ -4,12 +4,12 @@ use super::compiler::Compiler;
 use crate::{Format, Serde};
 use app_spec::ValueType;
 
-/// Makes the formats whose schemas are in a registry. The crate `streams-formats` has them.
+/// Factory for schema registry formats, implemented by `streams-formats`.
 pub trait SchemaFormats {
-    /// Fails with what is wrong with the URL of a registry. It does not ask the registry.
+    /// Validates a registry URL without contacting the registry.
     fn check_url(&self, url: &str) -> Result<(), String>;
 
-    /// Fails with what is wrong with the schema. It does not ask the registry.
+    /// Validates the schema and creates a format without contacting the registry.
     fn format(&self, wanted: &SchemaUse<'_>) -> Result<Format, String>;
 }
 
@@ -20,13 +20,13 @@ pub struct SchemaUse<'a> {
     pub language: ValueType,
     /// `None` in an app's tests, whose topics have JSON instead.
     pub url: Option<&'a str>,
-    /// `None` if they are read.
+    /// `None` for an input topic.
     pub subject: Option<&'a str>,
-    /// What is to be registered under the subject.
+    /// The schema to register under the subject.
     pub schema: Option<&'a str>,
 }
 
-/// Refuses every format that uses a registry, with this message.
+/// Rejects every registry format with the given message.
 #[derive(Clone, Copy, Debug)]
 pub struct NoSchemaFormats(pub &'static str);
 
@@ -44,14 +44,14 @@ impl SchemaFormats for NoSchemaFormats {
     }
 }
 
-/// How an app that is compiled gets such formats.
+/// The compiler's source of registry formats.
 #[derive(Clone, Copy)]
 pub(super) struct Schemas<'a> {
     pub formats: &'a dyn SchemaFormats,
     pub for_tests: bool,
 }
 
-/// How the keys or values of a sink are written, beside their type.
+/// Output settings for a sink's keys or values.
 #[derive(Clone, Copy)]
 pub(super) struct Written<'a> {
     pub subject: &'a str,
@@ -66,7 +66,8 @@ impl Compiler<'_> {
         }
     }
 
-    /// The format that the field at `path` names. After a mistake it is JSON, which has the same type as those with a registry.
+    /// Resolves the format at `path`. On error, falls back to JSON, which has the same type as
+    /// registry formats.
     pub(super) fn format(
         &mut self,
         ty: ValueType,
@@ -80,7 +81,7 @@ impl Compiler<'_> {
         let url = spec.schema_registry.as_ref().map(|registry| registry.url.as_str());
         let wanted = SchemaUse {
             language: ty,
-            // A wrong one is reported where it is.
+            // An invalid URL is reported at its own field.
             url: url.filter(|url| !for_tests && formats.check_url(url).is_ok()),
             subject: written.map(|written| written.subject),
             schema: written.and_then(|written| written.schema),

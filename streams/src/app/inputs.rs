@@ -1,4 +1,4 @@
-//! What an app reads: its sources and tables.
+//! Compiles an app's sources and tables.
 
 use super::compiler::Compiler;
 use super::{Flow, Shape, expressions};
@@ -45,7 +45,7 @@ pub(super) fn compile(compiler: &mut Compiler<'_>) {
 
 fn store_kind(compiler: &mut Compiler<'_>, table: &Table, index: usize) -> StoreKind {
     let Some(text) = &table.versioned else { return StoreKind::KeyValue };
-    // After a mistake in it, no join is to be refused for a history that is too short.
+    // An invalid duration must not cause follow-up join errors about a short history.
     let history = compiler.duration(text, format!("tables[{index}].versioned"));
     StoreKind::Versioned { history_ms: history.map_or(i64::MAX, millis) }
 }
@@ -66,7 +66,6 @@ fn formats(
     (format(key, "key"), format(value, "value"))
 }
 
-/// What sources and tables have in common.
 struct Input<'a> {
     path: String,
     name: &'a str,
@@ -80,7 +79,8 @@ impl Input<'_> {
         (self.formats.0.type_of(), self.formats.1.type_of())
     }
 
-    /// Those of a table's store. Any key of the table's type can be looked up in it, also one that its topic could not have.
+    /// Returns the formats of a table's store, which support any key of the table's type, even one
+    /// that its topic cannot represent.
     fn stored_formats(&self) -> (Format, Format) {
         let (key, value) = &self.formats;
         let value = if value.uses_registry() { Serde::Json.into() } else { value.clone() };
@@ -199,7 +199,7 @@ tests:
     }
 
     #[test]
-    fn a_time_is_no_double() {
+    fn rejects_double_as_timestamp() {
         let app = spec(
             "
 sources: [{name: in, topic: in, value: double, timestamp: value}]

@@ -3,13 +3,13 @@
 use crate::{Format, Type, Value};
 use serde_json::Value as Json;
 
-/// `literal` as a value of a topic's type, or what it should have been.
+/// Converts `literal` to the topic's type, or describes the expected type.
 pub(super) fn typed(literal: Option<&Json>, format: &Format) -> Result<Value, String> {
     let name = format.to_string();
     of_type(literal.unwrap_or(&Json::Null), &format.type_of(), &name)
 }
 
-/// What a reader of the topic gets for `value`: a float is rounded, and a record has the defaults of its schema.
+/// Returns `value` as a consumer would read it, with floats rounded and schema defaults applied.
 pub(super) fn as_read(value: Value, format: &Format) -> Value {
     if format.is_plain() {
         return value;
@@ -17,7 +17,7 @@ pub(super) fn as_read(value: Value, format: &Format) -> Value {
     format.write(&value).and_then(|bytes| format.read(bytes.as_ref())).unwrap_or(value)
 }
 
-/// `name` is that of the format.
+/// `name` is the format's name.
 fn of_type(literal: &Json, ty: &Type, name: &str) -> Result<Value, String> {
     let value = match (ty, literal) {
         (_, Json::Null) => Some(Value::Null),

@@ -1,13 +1,13 @@
-//! The declared app: the check of a `StreamsApp`'s spec, its topology, and its tests.
+//! Declarative apps: validation, compilation and testing of a `StreamsApp` spec.
 //!
-//! * [`spec`]: the YAML shape, without anything of Kubernetes.
-//! * [`compile_app`]: spec → the same [`crate::Topology`] that the DSL builds, or every [`Diagnostic`] there is. Whatever can
-//!   be known without records is known then: names, the order of operations, and the type of every expression.
+//! * [`spec`]: the YAML structure, independent of Kubernetes.
+//! * [`compile_app`]: compiles a spec to the same [`crate::Topology`] that the DSL builds, or
+//!   returns every [`Diagnostic`]. It checks names, operation order and expression types.
 //! * [`test_app`]: the tests embedded in the spec, without a broker.
-//! * [`SchemaFormats`]: what both need for an app whose schemas are in a registry.
+//! * [`SchemaFormats`]: schema registry support for both.
 //!
-//! Each operation is checked and compiled by its file in `operators`. [`AppSpec`] and its parts, [`compile`] and [`run_tests`] are
-//! those of release 0.1.
+//! Each operation is checked and compiled by its file in `operators`. [`AppSpec`] and its parts,
+//! [`compile`] and [`run_tests`] are the 0.1 API.
 
 mod compile;
 mod compiler;

@@ -1,4 +1,4 @@
-//! The pipelines: their steps in order, each checked against what flows there.
+//! Compiles pipelines, checking each step against its input.
 
 use super::compiler::Compiler;
 use super::{Ending, Flow, Shape, queries, sink, step};
@@ -20,7 +20,7 @@ pub(super) fn compile_all(compiler: &mut Compiler<'_>) {
         }
         compiler.flows.entry(pipeline.name.to_string()).or_insert(result);
     }
-    // A step behind a mistake may be the one that reads a pipeline.
+    // A step that was skipped after an error may be a pipeline's only reader.
     if all_compiled {
         for (i, pipeline) in pipelines.iter().enumerate() {
             check_used(compiler, pipeline, &format!("pipelines[{i}]"));
@@ -28,7 +28,7 @@ pub(super) fn compile_all(compiler: &mut Compiler<'_>) {
     }
 }
 
-/// `None` after a mistake: it is reported, and what follows would only repeat it.
+/// Returns `None` after the first error, to avoid cascading diagnostics.
 fn compile_steps(compiler: &mut Compiler<'_>, pipeline: &Pipeline, path: &str) -> Option<Flow> {
     let mut flow = compiler.flow(&pipeline.from, format!("{path}.from"))?;
     for (i, declared) in pipeline.steps.iter().enumerate() {

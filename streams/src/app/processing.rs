@@ -1,4 +1,4 @@
-//! The settings below `processing`.
+//! The `processing` settings.
 
 use super::compiler::Compiler;
 use crate::topology::{

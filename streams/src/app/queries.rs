@@ -8,7 +8,7 @@ use app_spec::{AppSpec, Operation, Step};
 const NO_STORE: &str = "this step keeps no table that could be queried: put query on a table, or on count, aggregate, reduce, cogroup, \
                         toTable or a step with materialized";
 
-/// `flow` is what the step at `path` yields. The stores of other steps are buffers, whose rows mean nothing to a reader.
+/// `flow` is the output of the step at `path`. Internal buffer stores are not queryable.
 pub(super) fn check(compiler: &mut Compiler<'_>, step: &Step, flow: &Flow, path: &str) {
     let is_table = matches!(flow.shape, Shape::Table)
         && !matches!(step.operation, Operation::Suppress(_))
@@ -29,7 +29,7 @@ mod tests {
     use crate::operators::testing::spec;
 
     #[test]
-    fn tables_and_steps_that_keep_one_can_be_queried() {
+    fn tables_and_materialized_steps_are_queryable() {
         let app = |last: &str| {
             compile_app(&spec(&format!(
                 "

@@ -1,4 +1,4 @@
-//! The reference page of operations, variables and functions, made from their code.
+//! Generates the reference page for operations, variables and functions.
 
 use super::Operator;
 use crate::cel::{FUNCTIONS, VARIABLES};
@@ -11,7 +11,7 @@ const INTRODUCTION: &str = "# Operations of a StreamsApp
 A step of a pipeline has a name and one operation: `{name: counts, count: {}}`. Each example below is the `spec` of an app with a test, which `vltava app test` runs. The other fields of a StreamsApp are in [Custom resources](crds.md#streamsapp).
 ";
 
-/// The page in Markdown.
+/// Returns the page as Markdown.
 pub fn reference_page() -> String {
     let link = |name: &&str| format!("[{name}](#{})", name.to_lowercase());
     let links: Vec<String> = Operation::NAMES.iter().map(link).collect();

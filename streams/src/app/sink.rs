@@ -1,4 +1,4 @@
-//! What a pipeline writes.
+//! Compiles a pipeline's sink.
 
 use super::compiler::Compiler;
 use super::formats::Written;
@@ -9,7 +9,7 @@ use crate::processor::ValueFn;
 use crate::{Format, Serde, Type};
 use app_spec::{Sink, ValueType, WindowedKeys};
 
-/// `flow` is `None` if the pipeline has a mistake.
+/// `flow` is `None` if the pipeline failed to compile.
 pub(super) fn compile(
     compiler: &mut Compiler<'_>,
     flow: Option<&Flow>,
@@ -18,7 +18,7 @@ pub(super) fn compile(
     path: &str,
 ) {
     let Some(flow) = flow else {
-        // So that tests that name the topic are not reported as well.
+        // Avoid follow-up errors in tests that use the topic.
         let format = |ty: Option<ValueType>| {
             ty.and_then(|ty| Format::from_name(ty.name())).unwrap_or_else(|| Serde::Json.into())
         };
@@ -71,7 +71,7 @@ pub(super) fn compile(
     }
 }
 
-/// The name of a record's topic, or null.
+/// Compiles the routing expression, which yields a topic name or null.
 fn choice(compiler: &mut Compiler<'_>, source: &str, flow: &Flow, path: &str) -> Option<ValueFn> {
     let path = format!("{path}.route.by");
     if flow.is_table() {
@@ -125,7 +125,7 @@ struct Part<'a> {
 }
 
 impl Part<'_> {
-    /// Their format in each of `topics`. They have the type `ty`.
+    /// Returns the format for values of type `ty` in each of `topics`.
     fn formats(
         &self,
         compiler: &mut Compiler<'_>,

@@ -1,4 +1,4 @@
-//! One step: what an operator implements, and what it may use for that.
+//! The operator interface and its compiler helpers.
 
 use super::compiler::Compiler;
 use super::{Flow, Shape, expressions};
@@ -11,28 +11,29 @@ use app_spec::Step;
 use app_spec::operations::Visitor;
 use std::sync::Arc;
 
-/// An operation of the spec as a part of a topology.
+/// An operation that compiles to topology nodes.
 pub(crate) trait Operator {
-    /// The spec of a small app in YAML that uses the operation, with a test. The reference page shows it.
+    /// The spec of a small app in YAML that uses the operation, with a test. The reference page
+    /// shows it.
     const EXAMPLE: &'static str;
 
-    /// Other uses of it, each after the words that introduce it.
+    /// Additional examples, as (introduction, spec) pairs.
     const FURTHER_EXAMPLES: &'static [(&'static str, &'static str)] = &[];
 
     const ENDING: Ending = Ending::Never;
 
-    /// Checks the operation against `flow`, which the step before it yields, and adds its nodes to the graph. `None` once a mistake
-    /// is reported.
+    /// Checks the operation against its input `flow` and adds its nodes to the graph. Returns
+    /// `None` after reporting an error.
     fn compile(&self, step: &mut StepCompiler<'_, '_>, flow: Flow) -> Option<Flow>;
 }
 
-/// Whether an operation is the end of its pipeline, as `to` is.
+/// Whether an operation terminates its pipeline, like `to`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ending {
     Never,
-    /// Its result need not go anywhere.
+    /// The output may be left unused.
     May,
-    /// It has no result.
+    /// The operation has no output.
     Always,
 }
 
@@ -57,8 +58,8 @@ impl<T: Operator> Visitor<T, Option<(Flow, Ending)>> for Call<'_, '_> {
 
 struct Call<'a, 's>(StepCompiler<'a, 's>, Flow);
 
-/// The compiler as one step sees it. A `field` is a path within the operation, such as `where`; `""` is the operation itself.
-/// Methods that return `None` have reported why.
+/// A step's view of the compiler. A `field` is a path within the operation, such as `where`, or
+/// `""` for the operation itself. Methods report an error before returning `None`.
 pub(crate) struct StepCompiler<'a, 's> {
     compiler: &'a mut Compiler<'s>,
     name: &'a str,
@@ -81,13 +82,14 @@ impl<'a> StepCompiler<'a, '_> {
         &mut self.compiler.graph
     }
 
-    /// Adds the step's only node, which has no state, below `flow.node`. The rest of `flow` is what the step yields.
+    /// Adds a single stateless node below `flow.node`. The rest of `flow` describes the output.
     pub(crate) fn stateless(&mut self, supplier: Supplier, flow: Flow) -> Flow {
         let node = self.compiler.graph.processor(self.name, flow.node, supplier, &[], flow.types());
         Flow { node, ..flow }
     }
 
-    /// [`StepCompiler::stateless`] for a table, of each row of which the step makes `row`. `materialized` keeps the rows in the step's store.
+    /// Like [`StepCompiler::stateless`], for a table whose rows are mapped by `row`. `materialized`
+    /// keeps the rows in the step's store.
     pub(crate) fn derived_table(
         &mut self,
         supplier: Supplier,
@@ -111,7 +113,7 @@ impl<'a> StepCompiler<'a, '_> {
         Flow { node, shape: Shape::Table, ..flow }
     }
 
-    /// Refuses the field `materialized` on a stream.
+    /// Rejects `materialized` on a stream.
     pub(crate) fn not_materialized(&mut self, materialized: bool) -> Option<()> {
         if !materialized {
             return Some(());
@@ -122,8 +124,7 @@ impl<'a> StepCompiler<'a, '_> {
         )
     }
 
-    /// Needs a stream. Returns a node at which it is partitioned by its keys: behind the step's repartition topic, if they were
-    /// changed.
+    /// Requires a stream. Returns a node partitioned by key, repartitioning if the key changed.
     pub(crate) fn partitioned(&mut self, flow: &Flow) -> Option<NodeId> {
         let (key_changed, name) = (self.stream(flow)?, self.name);
         Some(if key_changed { self.graph().repartition_stream(name, flow.node) } else { flow.node })
@@ -133,7 +134,7 @@ impl<'a> StepCompiler<'a, '_> {
         if field.is_empty() { self.path.clone() } else { format!("{}.{field}", self.path) }
     }
 
-    /// Reports a mistake: what is wrong, and what to do.
+    /// Reports an error. `message` should state the problem and the fix.
     pub(crate) fn refuse<T>(&mut self, field: &str, message: impl Into<String>) -> Option<T> {
         self.compiler.report(self.path(field), message);
         None
@@ -148,13 +149,15 @@ impl<'a> StepCompiler<'a, '_> {
         self.compiler.globals.get(name).cloned()
     }
 
-    /// The format of the keys in the topic by which `flow` is partitioned. Equal keys are in one task only if their formats are the same.
+    /// The format of the keys in the topic by which `flow` is partitioned. Equal keys are in one
+    /// task only if their formats are the same.
     pub(crate) fn partition_key(&self, flow: &Flow) -> Format {
         let key = flow.key_in_window.as_ref().unwrap_or(&flow.key);
         self.compiler.graph.partition_key(flow.node, Serde::for_type(key).into())
     }
 
-    /// Takes `name`, which is the field `name` within `field`, for a flow that later pipelines can read; `None` for one with a mistake.
+    /// Defines a named flow for later pipelines. `name` comes from the `name` key of `field`.
+    /// `flow` is `None` if it failed to compile.
     pub(crate) fn define(&mut self, name: &str, field: &str, flow: Option<Flow>) -> Option<()> {
         let named = self.compiler.take_name(name, &self.path(field));
         self.compiler.flows.entry(name.to_owned()).or_insert(flow);
@@ -170,7 +173,6 @@ impl<'a> StepCompiler<'a, '_> {
         self.compiler.expression(source, self.path(field), scope)
     }
 
-    /// An expression that must be true or false.
     pub(crate) fn condition(
         &mut self,
         source: &str,
@@ -189,7 +191,7 @@ impl<'a> StepCompiler<'a, '_> {
         }
     }
 
-    /// An expression that must have the type of `what`, such as `the aggregate`.
+    /// Compiles an expression that must have the type of `what`, such as `the aggregate`.
     pub(crate) fn typed_expression(
         &mut self,
         source: &str,
@@ -207,7 +209,7 @@ impl<'a> StepCompiler<'a, '_> {
         self.refuse(field, format!("`{source}` is {found} and {what} is {ty}{hint}"))
     }
 
-    /// Needs a stream. Returns whether its key was changed since it was read.
+    /// Requires a stream. Returns whether its key has changed since the source topic.
     pub(crate) fn stream(&mut self, flow: &Flow) -> Option<bool> {
         let hint = match flow.shape {
             Shape::Stream { key_changed } => return Some(key_changed),
@@ -230,7 +232,6 @@ impl<'a> StepCompiler<'a, '_> {
         self.refuse("", message)
     }
 
-    /// Needs groups.
     pub(crate) fn groups(&mut self, flow: &Flow) -> Option<Arc<dyn Groups>> {
         if let Shape::Grouped(groups) = &flow.shape {
             return Some(groups.clone());

@@ -77,7 +77,7 @@ fn word_count_counts_the_tutorials_words() {
 }
 
 #[test]
-fn ids_beyond_64_bits_signed_are_groups_of_their_own_and_pass_through() {
+fn ids_beyond_i64_form_distinct_groups_and_pass_through() {
     let ids = [12_345_678_901_234_567_890_u64, 12_345_678_901_234_567_891];
     let app = spec(json!({
         "sources": [{"name": "in", "topic": "in", "key": "string", "value": "json"}],
@@ -100,9 +100,9 @@ fn ids_beyond_64_bits_signed_are_groups_of_their_own_and_pass_through() {
     assert!(report.passed(), "{report}");
 }
 
-/// The row under the rounded key goes only once there is another one.
+/// The row under the rounded key is deleted only once it has a replacement.
 #[test]
-fn an_aggregate_of_an_earlier_release_outlives_a_record_that_cannot_be_added() {
+fn legacy_aggregate_survives_failed_record() {
     let (rounded, whole) = (12_345_678_901_234_567_000_f64, 12_345_678_901_234_567_890_u64);
     let app = spec(json!({
         "sources": [{"name": "in", "topic": "in", "key": "json", "value": "json"}],
@@ -129,7 +129,7 @@ fn an_aggregate_of_an_earlier_release_outlives_a_record_that_cannot_be_added() {
 }
 
 #[test]
-fn a_failed_test_says_what_is_different() {
+fn failed_test_reports_difference() {
     let mut app =
         with_steps("in", json!([{"name": "up", "mapValues": {"value": "value.upper()"}}]));
     app.tests = serde_json::from_value(json!([
@@ -161,7 +161,7 @@ fn a_failed_test_says_what_is_different() {
 }
 
 #[test]
-fn every_operation_does_its_own() {
+fn each_operation_produces_expected_output() {
     let sum = json!([
         {"name": "valid", "filter": {"where": "has(value.amount) && value.amount > 0"}},
         {"name": "by-user", "groupBy": {"key": "string(value.user)", "value": "double(value.amount)"}},
@@ -181,7 +181,7 @@ fn every_operation_does_its_own() {
     ]}]))
     .unwrap();
     let report = run_tests(&app);
-    // The table's first total does not pass the filter and was never there: nothing is written for it.
+    // The first total fails the filter and has no previous row, so nothing is written.
     assert_eq!(report.tests[0].failures.len(), 2, "{report}");
     app.tests[0].expect.remove(0);
     let report = run_tests(&app);
@@ -213,7 +213,7 @@ fn every_operation_does_its_own() {
 }
 
 #[test]
-fn what_cannot_work_is_refused_with_its_place() {
+fn rejects_invalid_spec_with_location() {
     let cases: Vec<(AppSpec, &str)> = vec![
         (
             with_steps("in", json!([{"name": "m", "mapValues": {"value": "value + 1"}}])),
@@ -241,7 +241,7 @@ fn what_cannot_work_is_refused_with_its_place() {
 }
 
 #[test]
-fn sinks_and_tests_must_fit_what_is_written() {
+fn sinks_and_tests_must_match_output_types() {
     let count = json!([{"name": "g", "groupBy": {"key": "value"}}, {"name": "c", "count": {}}]);
     let mut app = with_steps("in", count);
     app.pipelines[0].to = part(json!({"topic": "out", "key": "long", "value": "string"}));
@@ -298,7 +298,7 @@ fn pipelines_read_each_other() {
 }
 
 #[test]
-fn a_mistake_is_reported_once_and_others_beside_it() {
+fn reports_each_independent_error_once() {
     let app = with_steps(
         "in",
         json!([
@@ -313,7 +313,7 @@ fn a_mistake_is_reported_once_and_others_beside_it() {
 }
 
 #[test]
-fn an_unknown_field_or_type_is_refused() {
+fn rejects_unknown_field_or_type() {
     let parse =
         |json: serde_json::Value| serde_json::from_value::<AppSpec>(json).unwrap_err().to_string();
     let error = parse(json!({"sources": [{"name": "a", "topic": "a", "value": "text"}]}));
@@ -325,7 +325,7 @@ fn an_unknown_field_or_type_is_refused() {
 }
 
 #[test]
-fn dead_letters_need_a_topic_of_their_own() {
+fn dead_letters_need_a_dedicated_topic() {
     let mut app = with_steps("in", json!([]));
     app.processing = part(json!({"deadLetterTopic": "in"}));
     assert!(problems(&app)[0].starts_with("processing.deadLetterTopic: the app reads `in`"));

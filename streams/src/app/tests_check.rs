@@ -1,4 +1,4 @@
-//! Checks the names and literals of the tests that an app carries.
+//! Validates the names and literals of an app's embedded tests.
 
 use super::compiler::{Compiler, unknown};
 use super::literal::typed;
@@ -40,7 +40,7 @@ fn check_literals(
 ) {
     for (field, literal, format) in [("key", key, formats.0), ("value", value, formats.1)] {
         let checked = typed(literal.as_ref(), &format).and_then(|value| {
-            // What does not fit a schema fails its test: there may be no schema here.
+            // The schema may be unknown here, so mismatches are caught when the test runs.
             if format.uses_registry() {
                 return Ok(());
             }

@@ -1,4 +1,4 @@
-//! The tests that an app carries: records in, records out, through the [`TestDriver`].
+//! Runs an app's embedded tests with the [`TestDriver`].
 
 use super::Diagnostic;
 use super::compile::{Compiled, compile_with_topics};
@@ -9,23 +9,23 @@ use crate::{Format, ProcessError, Value};
 use app_spec::{AppSpec, AppTest};
 use std::fmt;
 
-/// What came of all tests.
+/// Results of all tests.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct TestReport {
-    /// Why the app does not compile; then no test was run.
+    /// Compile errors. If there are any, no test was run.
     pub diagnostics: Vec<Diagnostic>,
     pub tests: Vec<TestOutcome>,
 }
 
-/// What came of one test.
+/// Result of one test.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct TestOutcome {
     pub name: String,
-    /// Where it is in the spec, for instance `tests[0]`.
+    /// Path in the spec, such as `tests[0]`.
     pub path: String,
-    /// How what was written differs from what was expected; empty when the test passed.
+    /// Differences between actual and expected output. Empty if the test passed.
     pub failures: Vec<String>,
-    /// Records that could not be processed: they explain a failure, and may be what the test is about.
+    /// Records that failed processing. They may explain a failure or be intentional.
     pub notes: Vec<String>,
 }
 
@@ -67,7 +67,7 @@ pub fn test_app(spec: &AppSpec) -> TestReport {
     test_app_with(spec, &NO_SCHEMA_FORMATS)
 }
 
-/// [`test_app`] for an app that may use a schema registry. The registry is not asked.
+/// Like [`test_app`], with schema registry formats. Does not contact the registry.
 pub fn test_app_with(spec: &AppSpec, formats: &dyn SchemaFormats) -> TestReport {
     let schemas = Schemas { formats, for_tests: true };
     let mut report = TestReport::default();
@@ -177,9 +177,8 @@ fn same(a: &TestRecord, b: &TestRecord) -> bool {
     a.key.equals(&b.key) && a.value.equals(&b.value) && a.timestamp_ms == b.timestamp_ms
 }
 
-/// A broken value in a message, shortened.
+/// Formats a truncated invalid value for a message.
 fn shown(value: Option<&bytes::Bytes>) -> String {
-    /// Bytes that are shown.
     const MAX_SHOWN: usize = 40;
     let Some(value) = value else { return "null".to_owned() };
     let short = value.get(..MAX_SHOWN).unwrap_or(value);

@@ -1,4 +1,4 @@
-//! What one evaluation may use: steps of its loops, and memory.
+//! Step and memory limits for an evaluation.
 
 use super::op::{EvalError, Result};
 use super::{MAX_EVALUATION_BYTES, MAX_STEPS};
@@ -9,16 +9,15 @@ use std::cell::Cell;
 /// Entries of one node of a `BTreeMap`, which is allocated whole; it is at least about half full.
 const MAP_NODE_ENTRIES: usize = 11;
 
-/// Counts what an evaluation has used.
 #[derive(Debug, Default)]
 pub(crate) struct Budget {
     steps: Cell<u32>,
-    /// Memory of the values that it has made and may still hold.
+    /// Memory of allocated values that may still be live.
     bytes: Cell<usize>,
 }
 
 impl Budget {
-    /// One more element that a loop looks at.
+    /// Counts one loop iteration.
     pub(super) fn step(&self) -> Result<()> {
         let steps = self.steps.get() + 1;
         if steps > MAX_STEPS {
@@ -42,12 +41,13 @@ impl Budget {
         Ok(())
     }
 
-    /// Counts no longer what was taken since [`Budget::used`] was `before`.
+    /// Releases memory charged since [`Budget::used`] returned `before`.
     pub(super) fn give_back(&self, before: usize) {
         self.bytes.set(before);
     }
 
-    /// Takes what `value` holds, which was computed of values made since `before`. A new text holds none of them.
+    /// Charges for `value`, computed from values allocated since `before`. A new string retains
+    /// none of them.
     pub(super) fn made(&self, before: usize, value: &Value) -> Result<()> {
         if matches!(value, Value::String(_) | Value::Bytes(_)) {
             self.give_back(before);
@@ -56,7 +56,7 @@ impl Budget {
     }
 }
 
-/// Whether a value that was made may hold memory that was allocated for it.
+/// Returns whether a computed value may own heap memory.
 pub(super) fn holds_memory(value: &Value) -> bool {
     matches!(value, Value::String(_) | Value::Bytes(_) | Value::List(_) | Value::Map(_))
 }
@@ -65,7 +65,7 @@ pub(super) fn list_bytes(length: usize) -> usize {
     length.saturating_mul(size_of::<Value>())
 }
 
-/// What a value takes without its elements, which it may share.
+/// Returns a value's shallow size, excluding its possibly shared elements.
 pub(super) fn own_bytes(value: &Value) -> usize {
     match value {
         Value::Null | Value::Bool(_) | Value::Int(_) | Value::Double(_) => 0,
@@ -79,7 +79,7 @@ pub(super) fn own_bytes(value: &Value) -> usize {
     }
 }
 
-/// What a value takes with all its elements.
+/// Returns a value's deep size.
 pub(super) fn all_bytes(value: &Value) -> usize {
     let elements: usize = match value {
         Value::List(elements) => elements.iter().map(all_bytes).sum(),

@@ -1,5 +1,5 @@
-//! What the library's functions do. Arguments come with the receiver first; types were checked unless they are
-//! `dyn`, so that a wrong one is a record's error, never a panic.
+//! Built-in function implementations. The receiver is the first argument. `dyn` arguments are not
+//! checked statically, so a wrong type must fail the record and never panic.
 
 use super::budget::list_bytes;
 use super::op::{EvalError, Result, order};
@@ -48,7 +48,7 @@ fn bounded(length: usize) -> Result<()> {
     Ok(())
 }
 
-/// Text, in characters; bytes, lists and maps.
+/// Returns the length of a string (in characters), bytes, a list or a map.
 pub(super) fn size(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
     let size = match arg(args, 0)? {
         Value::String(text) if text.kind() == TextKind::Text => text.chars().count(),
@@ -111,7 +111,7 @@ pub(super) fn split_text(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value>
     parts(text, text.split(separator.as_str()))
 }
 
-/// As Java's `String.split`: empty parts at the end are left out.
+/// Drops trailing empty parts, like Java's `String.split`.
 fn parts<'t>(text: &Str, split: impl Iterator<Item = &'t str>) -> Result<Value> {
     let mut parts: Vec<Value> = Vec::new();
     for part in split {
@@ -153,7 +153,7 @@ pub(super) fn substring(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> 
         .ok_or_else(|| EvalError::new("substring() ends before it starts"))
 }
 
-/// In characters; -1 when it is not there.
+/// Returns the character index, or -1 if not found.
 pub(super) fn index_of(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
     let (whole, part) = (text(args, 0)?, text(args, 1)?);
     let position = whole.find(part.as_str()).and_then(|byte| whole.get(..byte));
@@ -177,7 +177,7 @@ pub(super) fn join(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
     Ok(Value::from(out))
 }
 
-/// Text as it is, everything else as JSON.
+/// Formats strings verbatim and other values as JSON.
 fn plain(value: &Value) -> Result<Cow<'_, str>> {
     Ok(match value {
         Value::String(text) => Cow::Borrowed(text.as_str()),
@@ -210,7 +210,7 @@ pub(super) fn format(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
     Ok(Value::from(out))
 }
 
-/// Writes what the verb behind a `%` asks for, and returns what follows the verb.
+/// Formats one `%` verb and returns the rest of the template.
 fn format_verb<'t>(
     after: &'t str,
     values: &mut std::slice::Iter<'_, Value>,
@@ -254,7 +254,6 @@ fn format_verb<'t>(
 }
 
 fn precision(after: &str) -> Result<(Option<usize>, &str)> {
-    /// As many digits as a double can mean.
     const MAX_PRECISION: usize = 100;
     let Some(rest) = after.strip_prefix('.') else { return Ok((None, after)) };
     let digits = rest.len() - rest.trim_start_matches(|c: char| c.is_ascii_digit()).len();
@@ -274,7 +273,7 @@ pub(super) fn to_int(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
     let value = arg(args, 0)?;
     let int = match value {
         Value::Int(value) => Some(*value),
-        // The range is open above: 2^63 itself does not fit.
+        // The upper bound is exclusive, because 2^63 does not fit.
         Value::Double(value) if *value >= i64::MIN as f64 && *value < i64::MAX as f64 => {
             Some(value.trunc() as i64)
         }

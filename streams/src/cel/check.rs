@@ -1,4 +1,5 @@
-//! The static type check: syntax tree → [`Op`] and type, or what is wrong and what to write instead.
+//! Static type checker. Lowers a syntax tree to an [`Op`] and its type, or reports an error with a
+//! suggested fix.
 
 use super::budget::{all_bytes, own_bytes};
 use super::builtins::literal_bytes;
@@ -17,7 +18,7 @@ use protocol::Str;
 use regex::{Regex, RegexBuilder};
 use std::borrow::Cow;
 
-/// Memory that one compiled pattern may take.
+/// Memory limit per compiled pattern.
 const MAX_PATTERN_BYTES: usize = 1024 * 1024;
 
 type Checked = Result<(Op, Type), Problem>;
@@ -40,10 +41,10 @@ struct Checker<'a> {
     info: &'a SourceInfo,
     source: &'a str,
     scope: &'a Scope,
-    /// Variables of the loops around, innermost last.
+    /// Variables of the enclosing loops, innermost last.
     locals: Vec<(String, Type)>,
     depth: usize,
-    /// Whether it makes timestamps or durations.
+    /// Whether the expression produces timestamps or durations.
     has_times: bool,
 }
 
@@ -112,7 +113,7 @@ impl Checker<'_> {
             LiteralValue::String(text) => (Value::text(text.inner()), Type::String),
             LiteralValue::Bytes(bytes) => (literal_bytes(bytes.inner()), Type::Bytes),
             LiteralValue::Null => (Value::Null, Type::Null),
-            // It is compared with long integers of JSON.
+            // Allow comparisons with large JSON integers.
             LiteralValue::UInt(value) if i64::try_from(*value.inner()).is_err() => {
                 (integer::read(&value.inner().to_string()), Type::Double)
             }
@@ -195,7 +196,7 @@ impl Checker<'_> {
                 ));
             }
             let (op, ty) = self.check(&entry.value)?;
-            // Of equal literal keys the last one holds.
+            // For duplicate literal keys, the last one wins.
             entries.retain(|(earlier, _)| !is_same_literal(earlier, &key));
             entries.push((key, op));
             value = Some(value.map_or(ty.clone(), |t| t.join(&ty).unwrap_or(Type::Dyn)));
@@ -517,7 +518,7 @@ impl Checker<'_> {
                 ));
             }
         }
-        // Only what was parsed shares none of its elements with the arguments.
+        // Only `parseJson` returns a value that shares no elements with its arguments.
         let size = if function.name == "parseJson" { all_bytes } else { own_bytes };
         Ok((Op::Call { run: function.run, size, args: ops.into(), pattern }, result))
     }
@@ -582,7 +583,7 @@ impl Checker<'_> {
         self.problem(side, format!("{shown} is {ty} here; `{whole}` needs {needs}{hint}"))
     }
 
-    /// For an operator whose sides do not go together.
+    /// Reports incompatible operand types.
     fn differ(
         &self,
         expr: &IdedExpr,
@@ -591,7 +592,7 @@ impl Checker<'_> {
         why: &str,
     ) -> Problem {
         let whole = show(&expr.expr);
-        // A literal says what is meant; between two variables, text takes everything.
+        // Prefer the type of a literal. Between two variables, prefer converting to a string.
         let convert_a = !is_literal(a) && (is_literal(b) || *b_type == Type::String);
         let (side, ty, other, wanted) =
             if convert_a { (a, a_type, b, b_type) } else { (b, b_type, a, a_type) };
@@ -613,8 +614,8 @@ impl Checker<'_> {
     }
 }
 
-/// Whether a separator can only be meant as text: it consists of signs that mean something in regular expressions, and
-/// as one it is not valid or matches anything, such as `.` and `|`.
+/// Returns whether a separator must be literal: it consists of regex metacharacters and is invalid
+/// or matches anything as a regex, such as `.` and `|`.
 fn is_text(separator: &str) -> bool {
     let signs = separator.chars().all(|c| r".|*+?^$()[]{}\".contains(c));
     signs && (!separator.contains(['[', '\\']) || Regex::new(separator).is_err())
@@ -635,12 +636,12 @@ fn is_literal(expr: &IdedExpr) -> bool {
     matches!(expr.expr, Expr::Literal(_))
 }
 
-/// The conversion that makes `wanted` of `shown`, if there is one.
+/// Suggests a conversion of `shown` to `wanted`, if one exists.
 pub(crate) fn convert(shown: &str, ty: &Type, wanted: &Type) -> Option<String> {
     let function = match (ty, wanted) {
         (Type::String | Type::Double, Type::Int) => "int",
         (Type::String | Type::Int, Type::Double) => "double",
-        // The record's, which is in milliseconds.
+        // The record timestamp is in milliseconds.
         (Type::Int, Type::Timestamp) if shown == "timestamp" => {
             return Some("timestamp(timestamp / 1000)".to_owned());
         }
@@ -656,7 +657,8 @@ pub(crate) fn convert(shown: &str, ty: &Type, wanted: &Type) -> Option<String> {
     Some(format!("{function}({shown})"))
 }
 
-/// The leftmost character of `expr`: an operator's node is placed at its sign, not at its first operand.
+/// The leftmost character of `expr`: an operator's node is placed at its sign, not at its first
+/// operand.
 fn start_of(info: &SourceInfo, expr: &IdedExpr) -> Option<u32> {
     let own = info.offset_for(expr.id).map(|(start, _)| start);
     let first = match &expr.expr {
@@ -670,9 +672,9 @@ fn start_of(info: &SourceInfo, expr: &IdedExpr) -> Option<u32> {
     }
 }
 
-/// The name that was probably meant.
+/// Returns the closest known name.
 pub(crate) fn closest<'n>(name: &str, known: impl Iterator<Item = &'n str>) -> Option<&'n str> {
-    /// Typing errors that still count as the same name.
+    /// Maximum edit distance for a suggestion.
     const MAX_TYPOS: usize = 2;
     known
         .map(|candidate| (distance(&name.to_lowercase(), &candidate.to_lowercase()), candidate))
@@ -681,7 +683,7 @@ pub(crate) fn closest<'n>(name: &str, known: impl Iterator<Item = &'n str>) -> O
         .map(|(_, candidate)| candidate)
 }
 
-/// Levenshtein's distance.
+/// Returns the Levenshtein distance.
 fn distance(a: &str, b: &str) -> usize {
     let b: Vec<char> = b.chars().collect();
     let mut row: Vec<usize> = (0..=b.len()).collect();

@@ -1,12 +1,13 @@
-//! CEL's own conformance tests: `conformance.json` says where the cases are from, and docs/reference/expressions.md what is left
-//! out.
+//! CEL conformance tests. See `conformance.json` for their origin and docs/reference/expressions.md
+//! for exclusions.
 
 use super::*;
 use serde::Deserialize;
 
 #[derive(Deserialize)]
 struct Cases {
-    /// Name, expression and result: JSON, another expression, `NaN` or `error`. Last, what the expression has as `value`.
+    /// Name, expression, expected result (JSON, an expression, `NaN` or `error`) and `value`
+    /// binding.
     cases: Vec<Vec<String>>,
 }
 
@@ -26,7 +27,7 @@ fn eval(source: &str, value: &Value) -> Result<Value, String> {
     expression.eval(&bindings).map_err(|e| e.to_string())
 }
 
-/// What is wrong with a case.
+/// Runs a case and describes its failure, if any.
 fn failure(case: &[String]) -> Option<String> {
     let [name, source, expected, value @ ..] = case else { return Some(format!("{case:?}")) };
     let value = match value {
@@ -48,7 +49,7 @@ fn failure(case: &[String]) -> Option<String> {
 }
 
 #[test]
-fn expressions_do_as_the_specification_says() {
+fn expressions_conform_to_specification() {
     let cases: Cases = serde_json::from_str(include_str!("conformance.json")).unwrap();
     let failures: Vec<String> = cases.cases.iter().filter_map(|case| failure(case)).collect();
     assert!(failures.is_empty(), "{}", failures.join("\n"));

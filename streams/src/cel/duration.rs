@@ -1,10 +1,10 @@
-//! Lengths of time.
+//! CEL durations.
 
 use std::fmt;
 
 const NANOS: i64 = 1_000_000_000;
 
-/// A length of time in nanoseconds, up to 292 years.
+/// A duration in nanoseconds, up to 292 years.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Duration(i64);
 
@@ -22,9 +22,9 @@ impl Duration {
         self.0 / NANOS
     }
 
-    /// Units with numbers in front, such as `1h30m`, `-1.5s` or `20ms`.
+    /// Parses a duration such as `1h30m`, `-1.5s` or `20ms`.
     pub(super) fn parse(text: &str) -> Option<Duration> {
-        /// Of those that begin alike the longer one comes first.
+        /// A unit must precede any unit that is its prefix.
         const UNITS: [(&str, i64); 7] = [
             ("ns", 1),
             ("us", 1000),
@@ -54,22 +54,20 @@ impl Duration {
     }
 }
 
-/// [`Duration::parse`] of a length that is not negative.
+/// Like [`Duration::parse`], for non-negative durations.
 pub(crate) fn parse_duration(text: &str) -> Option<std::time::Duration> {
     u64::try_from(Duration::parse(text)?.0).ok().map(std::time::Duration::from_nanos)
 }
 
-/// How many digits `text` begins with.
 fn digits(text: &str) -> usize {
     text.len() - text.trim_start_matches(|c: char| c.is_ascii_digit()).len()
 }
 
-/// The number that `text` is, with digits alone.
 pub(super) fn number(text: &str) -> Option<i64> {
     if digits(text) == text.len() { text.parse().ok() } else { None }
 }
 
-/// Billionths of a decimal fraction at the beginning of `text`, and what follows it.
+/// Parses a leading decimal fraction into billionths, and returns the remaining text.
 pub(super) fn fraction(text: &str) -> Option<(i64, &str)> {
     let Some(decimals) = text.strip_prefix('.') else { return Some((0, text)) };
     let (decimals, rest) = decimals.split_at(digits(decimals));
@@ -77,7 +75,7 @@ pub(super) fn fraction(text: &str) -> Option<(i64, &str)> {
     (!decimals.is_empty()).then_some((number(billionths.get(..9)?)?, rest))
 }
 
-/// In seconds, as in JSON.
+/// Formats as seconds, as in JSON.
 impl fmt::Display for Duration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (sign, nanos) = (if self.0 < 0 { "-" } else { "" }, self.0.unsigned_abs());

@@ -1,4 +1,4 @@
-//! The library: which functions there are, what they take and give.
+//! Signatures of the built-in functions.
 
 use super::builtins as run;
 use super::op::Run;
@@ -7,7 +7,7 @@ use super::times::{self, Part};
 use super::type_names::type_of;
 use super::types::Type;
 
-/// How it is written.
+/// Call syntax.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Style {
     /// `x.f(y)`
@@ -17,14 +17,14 @@ pub(super) enum Style {
     Both,
 }
 
-/// A function of the library. Functions with one name are told apart by their number of arguments.
+/// A built-in function. Overloads differ in their number of arguments.
 #[derive(Debug)]
 pub struct Function {
     pub name: &'static str,
-    /// How to write it, for people.
+    /// Human-readable usage.
     pub usage: &'static str,
     pub(super) style: Style,
-    /// With the receiver.
+    /// Includes the receiver.
     pub(super) params: &'static [Param],
     pub(super) result: fn(&[Type]) -> Type,
     pub(super) run: Run,
@@ -41,7 +41,7 @@ const fn function(
     Function { name, usage, style, params, result, run }
 }
 
-/// A part of a time, in UTC or in a time zone.
+/// Defines a time component getter with an optional time zone.
 const fn getter(name: &'static str, usage: &'static str, run: Run) -> Function {
     function(name, usage, Style::Method, &[Param::Time, Param::Zone], int, run)
 }
@@ -84,7 +84,8 @@ fn joined(args: &[Type]) -> Type {
 }
 
 impl Function {
-    /// Whether it takes `count` arguments, with the receiver. A time zone may be left out.
+    /// Returns whether `count` arguments, including the receiver, are valid. A time zone is
+    /// optional.
     pub(super) fn takes(&self, count: usize) -> bool {
         let optional = usize::from(self.params.last() == Some(&Param::Zone));
         (self.params.len() - optional..=self.params.len()).contains(&count)
@@ -265,7 +266,7 @@ pub static FUNCTIONS: &[Function] = &[
     ),
 ];
 
-/// What is written like a function but is part of the language.
+/// Language macros that use function syntax.
 pub(super) const MACROS: &[(&str, &str)] = &[
     ("has", "has(map.field)"),
     ("all", "list.all(x, condition)"),

@@ -1,13 +1,12 @@
 //! CEL expressions: parsed by the `cel` crate, type-checked and evaluated here.
 //!
-//! An expression is compiled once, before the app starts. [`check`] walks the crate's syntax tree, gives every node
-//! a type and lowers it to [`op::Op`], a tree without names: evaluation does no lookups, builds no map of variables
-//! and borrows what it only looks at.
+//! An expression is compiled once, before the app starts. [`check`] types each syntax node and
+//! lowers it to [`op::Op`], with all names resolved. Evaluation needs no lookups or variable map,
+//! and borrows values where possible.
 //!
-//! Invariants: an expression is at most [`MAX_EXPRESSION_BYTES`] long and [`MAX_DEPTH`] deep; one evaluation
-//! takes at most [`MAX_STEPS`] loop steps, makes no text above [`MAX_TEXT_BYTES`] and holds at most
-//! [`MAX_EVALUATION_BYTES`]; it has no side effects and depends on its variables alone, so that the same record always
-//! gives the same result.
+//! An expression is at most [`MAX_EXPRESSION_BYTES`] long and [`MAX_DEPTH`] deep. An evaluation is
+//! limited to [`MAX_STEPS`] loop steps, [`MAX_TEXT_BYTES`] per string and [`MAX_EVALUATION_BYTES`]
+//! of memory. Evaluation is pure, so the same record always gives the same result.
 
 mod budget;
 mod builtins;
@@ -44,18 +43,18 @@ use op::Op;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-/// Longest expression, in bytes.
+/// Maximum expression length in bytes.
 pub const MAX_EXPRESSION_BYTES: usize = 8 * 1024;
-/// Deepest nesting of an expression's parts.
+/// Maximum nesting depth of an expression.
 pub const MAX_DEPTH: usize = 64;
-/// Most elements that one evaluation looks at in `map`, `filter`, `all`, `exists` and `exists_one`.
+/// Maximum iterations of `map`, `filter`, `all`, `exists` and `exists_one` per evaluation.
 pub const MAX_STEPS: u32 = 1_000_000;
-/// Longest text that one function makes.
+/// Maximum size of a string returned by a function.
 pub const MAX_TEXT_BYTES: usize = 16 * 1024 * 1024;
-/// Most memory that the values may take which one evaluation makes: a worker has 1 GiB by default.
+/// Memory limit per evaluation. A worker has 1 GiB by default.
 pub const MAX_EVALUATION_BYTES: usize = 128 * 1024 * 1024;
 
-/// A compiled expression; clones share it.
+/// A compiled expression. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Expression {
     source: Arc<str>,
@@ -64,8 +63,8 @@ pub struct Expression {
 }
 
 impl Expression {
-    /// Compiles `source` with the variables of `scope`. The error names a line and a column (from 1) in it and
-    /// says what to do.
+    /// Compiles `source` with the variables of `scope`. Errors have a 1-based line and column, and
+    /// suggest a fix.
     pub fn compile(source: &str, scope: &Scope) -> Result<Expression, Problem> {
         let (root, ty) = parse::on_big_stack(|| {
             let parsed = parse::parse(source)?;
@@ -86,7 +85,8 @@ impl Expression {
         self.eval_with(bindings, &[])
     }
 
-    /// `further` are the values of the variables of [`Scope::with_variable`], in their order. One that is missing is null.
+    /// Evaluates with `further` bound to the [`Scope::with_variable`] variables, in order. Missing
+    /// values are null.
     pub fn eval_with(
         &self,
         bindings: &Bindings<'_>,
@@ -95,7 +95,8 @@ impl Expression {
         op::eval(&self.root, bindings, further).map(Cow::into_owned)
     }
 
-    /// As [`Expression::eval_with`], for evaluations whose values are kept together: they share the limits of one.
+    /// Like [`Expression::eval_with`], with one budget for evaluations whose results are kept
+    /// together.
     pub(crate) fn eval_within(
         &self,
         bindings: &Bindings<'_>,
@@ -105,7 +106,7 @@ impl Expression {
         op::eval_within(&self.root, bindings, further, budget)
     }
 
-    /// For a condition: anything but a bool is an error (it can only come out of JSON).
+    /// Evaluates a condition. A non-boolean result, which can only come from JSON, is an error.
     pub fn holds(&self, bindings: &Bindings<'_>) -> Result<bool, EvalError> {
         match op::eval(&self.root, bindings, &[])?.as_ref() {
             Value::Bool(holds) => Ok(*holds),

@@ -13,7 +13,7 @@ use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-/// Why an expression has no value for this record.
+/// An error evaluating an expression.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct EvalError {
@@ -26,20 +26,21 @@ impl EvalError {
         EvalError { message: message.into(), is_limit: false }
     }
 
-    /// The evaluation has used more than it may: nothing makes up for that.
+    /// Creates an unrecoverable error for an exceeded limit.
     pub(super) fn limit(message: String) -> EvalError {
         EvalError { message, is_limit: true }
     }
 }
 
 pub(super) type Result<T> = std::result::Result<T, EvalError>;
-/// A function of the library: its arguments (the receiver first) and its compiled pattern, if it takes one.
+/// A function of the library: its arguments (the receiver first) and its compiled pattern, if it
+/// takes one.
 pub(super) type Run = fn(&[Cow<'_, Value>], Option<&Regex>) -> Result<Value>;
 
-/// Memory that a function's result takes.
+/// Computes the memory size of a function's result.
 pub(super) type Size = fn(&Value) -> usize;
 
-/// An expression without names. Operators are checked again here, since operands may come out of JSON.
+/// A resolved expression. Operand types are rechecked at runtime, since they may come from JSON.
 #[derive(Debug)]
 pub(super) enum Op {
     Const(Value),
@@ -73,7 +74,7 @@ pub(super) enum Op {
         kind: Loop,
         parts: Box<LoopParts>,
     },
-    /// A whole expression that may give timestamps and durations: they become text.
+    /// Converts timestamps and durations in the root expression's result to strings.
     TimesAsText(Box<Op>),
 }
 
@@ -108,7 +109,7 @@ pub(super) struct LoopParts {
     pub range: Op,
     /// The condition; always true for `map` with two arguments.
     pub condition: Option<Op>,
-    /// What `map` yields for each element.
+    /// The transform of `map`.
     pub yields: Option<Op>,
 }
 
@@ -138,7 +139,7 @@ pub(super) fn eval<'a>(
     }
 }
 
-/// As [`eval`], with what earlier evaluations have left of `budget`.
+/// Like [`eval`], but uses the remainder of `budget`.
 pub(super) fn eval_within(
     op: &Op,
     bindings: &Bindings<'_>,
@@ -182,7 +183,7 @@ fn variable<'a>(var: Var, bindings: &Bindings<'a>, further: &[&'a Value]) -> Cow
 }
 
 impl<'a> Evaluation<'a> {
-    /// The value of `op`. What was made on the way counts only as long as the value may hold it.
+    /// Evaluates `op`. Intermediate values stay charged only if the result may retain them.
     fn eval<'f>(&'f self, op: &'f Op, frame: Option<&'f Frame<'f>>) -> Result<Cow<'f, Value>>
     where
         'a: 'f,
@@ -268,7 +269,7 @@ impl<'a> Evaluation<'a> {
         }
     }
 
-    /// `&&` and `||`: as CEL has it, one side that decides makes up for an error of the other.
+    /// Evaluates `&&` and `||`. Per CEL, a decisive operand suppresses an error in the other.
     fn logic<'f>(
         &'f self,
         sides: &'f (Op, Op),
@@ -312,7 +313,7 @@ impl<'a> Evaluation<'a> {
         Ok(map)
     }
 
-    /// The library's functions take at most three arguments: no vector is made for them.
+    /// Built-ins take at most three arguments, so no vector is allocated.
     fn call<'f>(
         &'f self,
         (run, size): (Run, Size),
@@ -362,7 +363,7 @@ impl<'a> Evaluation<'a> {
         fold.finish()
     }
 
-    /// One element; false when the rest cannot change the result.
+    /// Processes one element. Returns `false` to short-circuit.
     fn step(
         &self,
         parts: &LoopParts,
@@ -398,7 +399,7 @@ struct Fold {
     decided: bool,
     hits: u32,
     out: Vec<Value>,
-    /// Of the first element that has failed.
+    /// Error of the first failed element.
     error: Option<EvalError>,
 }
 
@@ -407,7 +408,8 @@ impl Fold {
         Fold { kind, decided: false, hits: 0, out: Vec::new(), error: None }
     }
 
-    /// Whether another element may decide the result although one has failed: `all` and `exists` are rows of `&&` and `||`.
+    /// Returns whether a later element can suppress an error. `all` and `exists` act like `&&` and
+    /// `||`.
     fn may_recover(&self) -> bool {
         matches!(self.kind, Loop::All | Loop::Exists)
     }
@@ -454,7 +456,7 @@ fn field<'v>(value: &'v Value, name: &Str) -> Result<&'v Value> {
     }
 }
 
-/// A record without a value, and a field that is null, have no fields; anything else but a map is a mistake.
+/// Null has no fields. Any other non-map value is an error.
 fn has(value: &Value, name: &Str) -> Result<bool> {
     match value {
         Value::Map(map) => Ok(map.contains_key(name.as_str())),
@@ -589,7 +591,7 @@ fn concatenate(a: &Value, b: &Value) -> Result<Value> {
     }
 }
 
-/// The order of two values of one kind, `None` for others and for NaN.
+/// Compares values of the same kind. Returns `None` for different kinds and NaN.
 pub(super) fn order(first: &Value, second: &Value) -> Option<Ordering> {
     match (first, second) {
         (Value::Int(a), Value::Int(b)) => Some(a.cmp(b)),

@@ -1,8 +1,8 @@
-//! What the parameters of the library's functions take.
+//! Parameter types of built-in functions.
 
 use super::types::Type;
 
-/// What a parameter takes.
+/// The types that a parameter accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Param {
     String,
@@ -10,7 +10,7 @@ pub(super) enum Param {
     Number,
     /// A timestamp or a duration.
     Time,
-    /// The name of a time zone; it may be left out.
+    /// An optional time zone name.
     Zone,
     List,
     Strings,
@@ -20,7 +20,7 @@ pub(super) enum Param {
     TextOrBytes,
     /// A literal regular expression, compiled with the expression.
     Pattern,
-    /// As a pattern, but text if it can only be meant as text.
+    /// A pattern, or a literal if it makes no sense as a pattern.
     Separator,
     Any,
     /// Of the first parameter's type.
@@ -49,7 +49,7 @@ impl Param {
         }
     }
 
-    /// What to say that it needs.
+    /// Describes the expected type for error messages.
     pub(super) fn needs(self, first: &Type) -> String {
         match self {
             Param::String | Param::Zone => "string".to_owned(),
@@ -69,7 +69,7 @@ impl Param {
         }
     }
 
-    /// The type that a conversion should make, if one would do.
+    /// Returns the target type for a suggested conversion, if any.
     pub(super) fn wanted(self, first: &Type) -> Option<Type> {
         match self {
             Param::String | Param::TextOrBytes => Some(Type::String),

@@ -1,12 +1,12 @@
-//! Text → the `cel` crate's syntax tree, without macro expansion: `map`, `filter` and so on stay the calls that
-//! were written, so that messages speak of them.
+//! Parses source into the `cel` crate's syntax tree. Macros such as `map` and `filter` are not
+//! expanded, so that errors can refer to them.
 
 use super::{MAX_EXPRESSION_BYTES, Problem};
 use cel::common::ast::{IdedExpr, SourceInfo};
 use std::thread;
 
-/// The parser (ANTLR) took 350 KiB for a trivial expression and above 8 MiB at its recursion limit in a debug
-/// build. Pages that are not touched cost nothing.
+/// The parser (ANTLR) took 350 KiB for a trivial expression and above 8 MiB at its recursion limit
+/// in a debug build. Pages that are not touched cost nothing.
 const STACK_BYTES: usize = 256 * 1024 * 1024;
 
 pub(super) struct Parsed {
@@ -15,7 +15,7 @@ pub(super) struct Parsed {
     pub source: String,
 }
 
-/// Runs `compile` on a thread of its own with a stack that the parser cannot exhaust.
+/// Runs `compile` on a dedicated thread with a stack that the parser cannot exhaust.
 pub(super) fn on_big_stack<T: Send>(
     compile: impl FnOnce() -> Result<T, Problem> + Send,
 ) -> Result<T, Problem> {

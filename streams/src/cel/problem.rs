@@ -1,14 +1,14 @@
-//! What is wrong with an expression.
+//! Expression compile errors.
 
 use std::fmt;
 
-/// Why an expression does not compile, where, and what to do.
+/// A compile error with its position and a suggested fix.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     pub message: String,
-    /// From 1.
+    /// 1-based line.
     pub line: u32,
-    /// In characters, from 1.
+    /// 1-based column, in characters.
     pub column: u32,
 }
 

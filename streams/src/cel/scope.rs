@@ -19,7 +19,6 @@ pub(crate) const VARIABLES: &[(&str, &str)] = &[
     ("offset", "its offset; not on a table"),
 ];
 
-/// A variable that can be in scope.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Var {
     Key,
@@ -51,7 +50,8 @@ pub struct Scope {
 }
 
 impl Scope {
-    /// A record's variables: `key`, `value`, `timestamp` (ms), `headers`, `topic`, `partition`, `offset`.
+    /// A record's variables: `key`, `value`, `timestamp` (ms), `headers`, `topic`, `partition`,
+    /// `offset`.
     pub fn record(key: Type, value: Type) -> Scope {
         Scope {
             key,
@@ -65,8 +65,8 @@ impl Scope {
         }
     }
 
-    /// A table's row: `key` and `value` alone. A row's old value has no record of its own, and both must map to
-    /// the same thing for the table's changes to cancel out.
+    /// A table row's variables: only `key` and `value`. An old value has no record metadata, and
+    /// must map to the same result as before for changes to cancel out.
     pub fn row(key: Type, value: Type) -> Scope {
         Scope {
             key,
@@ -85,25 +85,27 @@ impl Scope {
         Scope { has_value: false, ..Scope::row(key, Type::Null) }
     }
 
-    /// No variables: for what is computed once.
+    /// An empty scope, for constants.
     pub fn none() -> Scope {
         Scope { row: false, ..Scope::row(Type::Null, Type::Null) }
     }
 
-    /// `agg` (also called `aggregate`) as well: what was aggregated so far.
+    /// Adds the current aggregate as `agg` (alias `aggregate`).
     #[must_use]
     pub fn with_agg(mut self, agg: Type) -> Scope {
         self.agg = Some(agg);
         self
     }
 
-    /// For windowed keys: `key` is the key without its window, of the type `key`, and `window` has `start` and `end`.
+    /// For windowed keys: `key` is the key without its window, of the type `key`, and `window` has
+    /// `start` and `end`.
     #[must_use]
     pub fn with_window(self, key: Type) -> Scope {
         Scope { key, windowed: true, ..self }
     }
 
-    /// One more variable, such as `left`. [`super::Expression::eval_with`] takes the values in the order of these calls.
+    /// Adds a variable, such as `left`. [`super::Expression::eval_with`] takes the values in the
+    /// order of these calls.
     #[must_use]
     pub fn with_variable(mut self, name: &'static str, ty: Type) -> Scope {
         self.further.push((name, ty));

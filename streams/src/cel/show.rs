@@ -1,11 +1,10 @@
-//! A syntax tree as text again, for messages.
+//! Formats a syntax tree for messages.
 
 use cel::common::ast::{CallExpr, EntryExpr, Expr, LiteralValue};
 
-/// Longest text of an expression within a message, in characters.
 const MAX_SHOWN_CHARS: usize = 60;
 
-/// `expr` as it could have been written, shortened.
+/// Formats `expr` as truncated source text.
 pub(super) fn show(expr: &Expr) -> String {
     let text = full(expr);
     if text.chars().count() <= MAX_SHOWN_CHARS {
@@ -71,7 +70,7 @@ fn show_call(call: &CallExpr) -> String {
     }
 }
 
-/// In parentheses when it is an operator's application.
+/// Parenthesizes operator expressions.
 fn operand(expr: &Expr) -> String {
     match expr {
         Expr::Call(call) if call.target.is_none() && call.func_name.contains('_') => {

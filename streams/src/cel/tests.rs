@@ -49,7 +49,7 @@ fn word_count_splits_unicode_text() {
 }
 
 #[test]
-fn expressions_have_values() {
+fn evaluates_expressions() {
     let cases: &[(&str, Value)] = &[
         ("1 + 2 * 3 - 4", Value::Int(3)),
         ("(1 + 2) * 3", Value::Int(9)),
@@ -120,7 +120,7 @@ fn expressions_have_values() {
 }
 
 #[test]
-fn a_separator_is_text_when_it_can_be_nothing_else() {
+fn degenerate_regex_separator_is_literal() {
     for (source, expected) in [
         ("'a.b|c'.split('.')", &["a", "b|c"][..]),
         ("'a.b|c'.split('|')", &["a.b", "c"]),
@@ -160,7 +160,7 @@ fn times_are_text_outside_of_expressions() {
 }
 
 #[test]
-fn times_are_compared_and_have_parts() {
+fn times_support_comparison_and_accessors() {
     for (source, expected) in [
         ("int(timestamp('1970-01-02T00:00:00Z'))", 86400.into()),
         ("timestamp('2024-12-31T10:20:30Z').getDayOfYear()", 365.into()),
@@ -189,7 +189,7 @@ fn times_are_compared_and_have_parts() {
     }
 }
 
-/// Numbers that no `int` and no `double` has.
+/// Covers numbers that neither `int` nor `double` can represent.
 #[test]
 fn long_integers_keep_all_their_digits() {
     let ids =
@@ -224,7 +224,7 @@ fn long_integers_keep_all_their_digits() {
 }
 
 #[test]
-fn json_is_checked_when_the_record_is_there() {
+fn json_is_type_checked_at_runtime() {
     let order = r#"{"user": {"name": "alice"}, "items": [{"price": 2}, {"price": 3.5}]}"#;
     assert_eq!(eval_json("value.user.name", order), Ok(Value::text("alice")));
     assert_eq!(eval_json("value['user']['name'].upper()", order), Ok(Value::text("ALICE")));
@@ -255,7 +255,7 @@ fn json_is_checked_when_the_record_is_there() {
 }
 
 #[test]
-fn a_record_that_does_not_fit_is_an_error_not_a_crash() {
+fn type_mismatch_fails_without_panic() {
     for (source, error) in [
         ("int(value)", "int(\"Hello\") is not possible"),
         ("1 / (value.size() - 5)", "division by zero"),
@@ -273,7 +273,7 @@ fn a_record_that_does_not_fit_is_an_error_not_a_crash() {
 }
 
 #[test]
-fn what_cannot_work_is_refused_before_it_starts() {
+fn rejects_invalid_expressions_at_compile_time() {
     let cases: &[(&str, &str)] = &[
         ("value + 1", "1:1: value is string here; `value + 1` needs int: use int(value) + 1"),
         ("1 + value", "1:5: value is string here; `1 + value` needs int: use 1 + int(value)"),
@@ -363,7 +363,7 @@ fn what_cannot_work_is_refused_before_it_starts() {
 }
 
 #[test]
-fn a_problem_is_placed_by_line_and_character() {
+fn errors_have_line_and_column() {
     let problem = Expression::compile("'žluťoučký' ==\n  'x' + 1", &scope()).unwrap_err();
     assert_eq!((problem.line, problem.column), (2, 9), "{problem}");
     let problem = Expression::compile("'ž' + nobody", &scope()).unwrap_err();
@@ -383,7 +383,7 @@ fn size_and_depth_are_bounded() {
     ] {
         let outcome = Expression::compile(&deep, &scope());
         if let Ok(expression) = outcome {
-            // Parentheses and pairs of `!` leave nothing behind.
+            // Parentheses and pairs of `!` produce no nodes.
             assert!(matches!(expression.type_of(), Type::Int | Type::Bool));
         }
     }
@@ -405,7 +405,7 @@ fn memory_is_bounded() {
         let error = eval(source, text.clone()).unwrap_err();
         assert!(error.contains(" bytes"), "{source}: {error}");
     }
-    // What is not kept does not count.
+    // Discarded values are not charged.
     let found = eval("value.split(' ').filter(w, w + value == value)", "ab ".repeat(9000));
     assert_eq!(found, Ok(Value::list(Vec::new())));
 }
@@ -416,7 +416,7 @@ fn reference() -> String {
 }
 
 #[test]
-fn the_examples_of_times_in_the_reference_have_values() {
+fn documented_time_examples_evaluate() {
     let page = reference();
     let section = page.split("\n## ").find(|section| section.starts_with("Times")).unwrap();
     let rows = section.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next());
@@ -459,7 +459,7 @@ fn types_are_known_before_the_first_record() {
 }
 
 #[test]
-fn whatever_is_written_is_compiled_or_refused() {
+fn compiling_arbitrary_input_never_panics() {
     use proptest::{prelude::*, test_runner::RngSeed};
     let piece = prop::sample::select(vec![
         "value", "key", "1", "'a'", "+", "-", "(", ")", "[", "]", "{", "}", ".", ",", "?", ":",

@@ -1,4 +1,4 @@
-//! What expressions do with timestamps and durations. Their values are text whose kind says what it stands for.
+//! Timestamp and duration operations. Both are represented as tagged strings.
 
 use super::builtins::{Args, arg, wrong};
 use super::duration::Duration;
@@ -10,7 +10,6 @@ use protocol::{Str, TextKind};
 use regex::Regex;
 use std::cmp::Ordering;
 
-/// A value that is a time.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Time {
     Timestamp(Timestamp),
@@ -18,7 +17,6 @@ pub(super) enum Time {
 }
 
 impl Time {
-    /// `None` for a value of another type.
     pub(super) fn of(value: &Value) -> Option<Time> {
         let Value::String(text) = value else { return None };
         match text.kind() {
@@ -36,7 +34,7 @@ impl Time {
         Value::String(Str::from(text).with_kind(kind))
     }
 
-    /// `None` for a timestamp and a duration.
+    /// Returns `None` when comparing a timestamp with a duration.
     pub(super) fn order(self, other: Time) -> Option<Ordering> {
         match (self, other) {
             (Time::Timestamp(a), Time::Timestamp(b)) => Some(a.cmp(&b)),
@@ -46,7 +44,7 @@ impl Time {
     }
 }
 
-/// Of text as RFC 3339 has it, or of seconds since 1970.
+/// Converts an RFC 3339 string or seconds since the Unix epoch.
 pub(super) fn to_timestamp(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
     let value = arg(args, 0)?;
     let (time, hint) = match (value, Time::of(value)) {
@@ -76,24 +74,25 @@ pub(super) fn to_duration(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value
     })
 }
 
-/// What is asked of a time. A duration has only the last four, the first three of them as a whole.
+/// A time component. Durations support only the last four, and return totals for all but
+/// milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Part {
     Year,
-    /// From 0.
+    /// 0-based.
     Month,
     /// The day of the month, from 1.
     Date,
-    /// From 0.
+    /// 0-based.
     DayOfMonth,
-    /// From Sunday, 0.
+    /// Sunday is 0.
     DayOfWeek,
-    /// From 0.
+    /// 0-based.
     DayOfYear,
     Hours,
     Minutes,
     Seconds,
-    /// Of the second.
+    /// Milliseconds within the second.
     Milliseconds,
 }
 
@@ -151,7 +150,7 @@ pub(super) fn result(which: Arithmetic, a: &Type, b: &Type) -> Option<Type> {
         | (Arithmetic::Add | Arithmetic::Subtract, Type::Duration, Type::Duration) => {
             Some(Type::Duration)
         }
-        // What the other one is shows when the record is there.
+        // The other operand's type is known only at runtime.
         (Arithmetic::Add | Arithmetic::Subtract, a, Type::Dyn) if a.is_time() => Some(Type::Dyn),
         (Arithmetic::Add | Arithmetic::Subtract, Type::Dyn, b) if b.is_time() => Some(Type::Dyn),
         _ => None,
@@ -182,7 +181,7 @@ pub(super) fn arithmetic(which: Arithmetic, a: &Value, b: &Value) -> Result<Valu
     found.map(Time::value).ok_or_else(out_of_range)
 }
 
-/// A time as the text that it is outside of expressions.
+/// Converts a time to a plain string for use outside expressions.
 pub(super) fn outside(value: &Value) -> Option<Value> {
     match value {
         Value::String(text) if matches!(text.kind(), TextKind::Timestamp | TextKind::Duration) => {

@@ -1,4 +1,4 @@
-//! Points in time.
+//! CEL timestamps.
 
 use super::duration::{Duration, fraction, number};
 use jiff::SignedDuration;
@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 
 const EPOCH: DateTime = DateTime::constant(1970, 1, 1, 0, 0, 0, 0);
 
-/// The time zones of this release, so that a record has the same result on every machine.
+/// Bundled time zone database, so that results are identical on every machine.
 static ZONES: LazyLock<TimeZoneDatabase> = LazyLock::new(TimeZoneDatabase::bundled);
 
 /// A point in time between the years 1 and 9999, in UTC.
@@ -17,7 +17,7 @@ static ZONES: LazyLock<TimeZoneDatabase> = LazyLock::new(TimeZoneDatabase::bundl
 pub(super) struct Timestamp(DateTime);
 
 impl Timestamp {
-    /// `None` for what is out of range.
+    /// Returns `None` if `time` is out of range.
     fn within(time: DateTime) -> Option<Timestamp> {
         (time.year() >= 1).then_some(Timestamp(time))
     }
@@ -62,7 +62,7 @@ impl Timestamp {
         time.ok().and_then(Timestamp::within)
     }
 
-    /// What calendar and clock show, in UTC if no zone is given.
+    /// Returns the local date and time in `zone`, or in UTC by default.
     pub(super) fn local(self, zone: Option<&Zone>) -> Option<DateTime> {
         match zone {
             None => Some(self.0),
@@ -77,7 +77,6 @@ impl Timestamp {
     }
 }
 
-/// Where a clock is.
 #[derive(Debug)]
 pub(super) enum Zone {
     /// Seconds east of UTC.
@@ -95,7 +94,7 @@ impl Zone {
     }
 }
 
-/// Seconds east of UTC of `+01:00`.
+/// Parses an offset such as `+01:00` into seconds east of UTC.
 fn offset(text: &str) -> Option<i64> {
     let sign = if text.starts_with('-') { -1 } else { 1 };
     let (hours, minutes) = text.strip_prefix(['+', '-']).unwrap_or(text).split_once(':')?;

@@ -19,7 +19,7 @@ const NAMES: [&str; 10] = [
     "google.protobuf.Duration",
 ];
 
-/// `name`, if it is a type's: an expression that names it has it as text.
+/// Returns `name` if it is a type name. Type names evaluate to strings.
 pub(super) fn type_name(name: &str) -> Option<&'static str> {
     NAMES.into_iter().find(|known| *known == name)
 }

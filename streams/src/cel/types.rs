@@ -1,10 +1,10 @@
-//! Types within an expression: those of values outside, and those of times, which are text outside.
+//! Expression types: the value types, plus times, which are strings outside expressions.
 
 use crate::Value;
 use protocol::TextKind;
 use std::fmt;
 
-/// As [`crate::Type`], with times.
+/// Like [`crate::Type`], with timestamps and durations.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Type {
     Null,
@@ -29,7 +29,6 @@ impl Type {
         Type::Map(Box::new(value))
     }
 
-    /// The type of this very value.
     pub(super) fn of(value: &Value) -> Type {
         match value {
             Value::String(text) if text.kind() == TextKind::Timestamp => Type::Timestamp,
@@ -38,8 +37,8 @@ impl Type {
         }
     }
 
-    /// Whether a value of this type may stand where `wanted` is asked for. `Dyn` on either side is checked when the record is
-    /// there.
+    /// Returns whether this type is assignable to `wanted`. `Dyn` on either side is checked at
+    /// runtime.
     pub(crate) fn fits(&self, wanted: &Type) -> bool {
         match (self, wanted) {
             (Type::Dyn | Type::Null, _) | (_, Type::Dyn) => true,
@@ -48,7 +47,7 @@ impl Type {
         }
     }
 
-    /// The type that holds values of both, `None` if only `Dyn` would.
+    /// Returns the common supertype, or `None` if that is only `Dyn`.
     pub(crate) fn join(&self, other: &Type) -> Option<Type> {
         match (self, other) {
             (a, b) if a == b => Some(a.clone()),
@@ -60,7 +59,6 @@ impl Type {
         }
     }
 
-    /// Whether values of both can be equal, or in order.
     pub(super) fn is_comparable(&self, other: &Type) -> bool {
         match (self, other) {
             (Type::List(a), Type::List(b)) | (Type::Map(a), Type::Map(b)) => a.is_comparable(b),
@@ -93,7 +91,7 @@ impl From<&crate::Type> for Type {
     }
 }
 
-/// What the value is outside of the expression.
+/// Converts to the type used outside expressions.
 impl From<&Type> for crate::Type {
     fn from(ty: &Type) -> crate::Type {
         match ty {

@@ -6,10 +6,10 @@ use protocol::{Str, TextKind};
 
 /// A type that keys and values can have.
 pub trait Datum: Sized + Send + Sync + 'static {
-    /// How it is written in a topic.
+    /// The serde used in topics.
     const SERDE: Serde;
 
-    /// How it is written, for a type whose format is no plain serde.
+    /// Returns the format. Override this if it is not a plain serde.
     fn format() -> Format {
         Self::SERDE.into()
     }
@@ -57,7 +57,7 @@ impl Datum for String {
     }
 }
 
-/// Text without a copy.
+/// A zero-copy string.
 impl Datum for Str {
     const SERDE: Serde = Serde::String;
 
@@ -146,7 +146,7 @@ impl Datum for Value {
     }
 }
 
-/// What may be null.
+/// A nullable value.
 impl<T: Datum> Datum for Option<T> {
     const SERDE: Serde = T::SERDE;
 

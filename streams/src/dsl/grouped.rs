@@ -1,4 +1,4 @@
-//! Grouped streams and tables: what can be aggregated. Their methods are in `operators`.
+//! Grouped streams and tables. Their aggregation methods are in `operators`.
 
 use super::{Datum, Graph, KTable};
 use crate::operators::{Aggregation, StreamGroups, TableGroups};
@@ -29,7 +29,7 @@ impl<K: Datum, V: Datum> KGroupedStream<K, V> {
     }
 }
 
-/// Rows grouped by a key of their own.
+/// Table rows grouped by a new key.
 #[derive(Debug)]
 pub struct KGroupedTable<K, V> {
     pub(crate) graph: Graph,

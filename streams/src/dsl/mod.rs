@@ -15,9 +15,9 @@
 //! # Ok::<(), streams::topology::TopologyError>(())
 //! ```
 //!
-//! Steps that keep state or repartition must be named; a name must not change while the state is to be kept. Closures
-//! must depend on their arguments alone: after a crash the same input is processed again, and what was counted before
-//! is recognised because it is made in the same way.
+//! Stateful and repartitioning steps must be named, and renaming a step discards its state.
+//! Closures must be deterministic, because deduplication after a crash relies on reprocessed input
+//! producing the same records.
 
 mod datum;
 mod grouped;
@@ -47,7 +47,7 @@ impl From<DatumError> for ProcessError {
     }
 }
 
-/// Begins a topology.
+/// Builder for a topology.
 #[derive(Debug, Default)]
 pub struct StreamsBuilder {
     pub(crate) graph: Graph,
@@ -58,12 +58,12 @@ impl StreamsBuilder {
         StreamsBuilder::default()
     }
 
-    /// The records of `topic` as events, with the serdes of `K` and `V`.
+    /// Reads `topic` as a stream, with the serdes of `K` and `V`.
     pub fn stream<K: Datum, V: Datum>(&self, topic: &str) -> KStream<K, V> {
         self.stream_with(topic, K::format(), V::format())
     }
 
-    /// [`StreamsBuilder::stream`] of a topic in these formats.
+    /// Like [`StreamsBuilder::stream`], with explicit formats.
     pub fn stream_with<K: Datum, V: Datum>(
         &self,
         topic: &str,
@@ -77,12 +77,13 @@ impl StreamsBuilder {
         KStream::at(&self.graph, node, key_changed)
     }
 
-    /// The records of `topic` as rows, kept in the store `name`; a null value deletes the row.
+    /// Reads `topic` as a table in the store `name`. A null value deletes the row.
     pub fn table<K: Datum, V: Datum>(&self, topic: &str, name: &str) -> KTable<K, V> {
         self.table_with(topic, name, K::format(), V::format())
     }
 
-    /// [`StreamsBuilder::table`] of a topic in these formats, which its store has too, unless they use a registry.
+    /// Like [`StreamsBuilder::table`], with explicit formats. The store also uses them unless they
+    /// need a registry.
     pub fn table_with<K: Datum, V: Datum>(
         &self,
         topic: &str,
@@ -113,17 +114,17 @@ impl StreamsBuilder {
         KTable::stored(&self.graph, node, name)
     }
 
-    /// A store for processors of one's own ([`KStream::process`]).
+    /// Adds a store for custom processors ([`KStream::process`]).
     pub fn add_store(&self, name: &str, key: Serde, value: Serde) {
         self.graph.lock().store(StoreSpec { name: Str::copy(name), key, value });
     }
 
-    /// [`StreamsBuilder::add_store`] of any kind, and any formats that use no registry.
+    /// Like [`StreamsBuilder::add_store`], for any store kind and any non-registry formats.
     pub fn add_store_with(&self, store: StoreDefinition) {
         self.graph.lock().add_store(store);
     }
 
-    /// The finished topology, or the first thing that is wrong with it.
+    /// Builds the topology, or returns its first error.
     pub fn build(self) -> Result<Topology, TopologyError> {
         std::mem::take(&mut *self.graph.lock()).build()
     }

@@ -6,8 +6,8 @@ use std::marker::PhantomData;
 
 /// A stream of events with keys of type `K` and values of type `V`.
 ///
-/// A null where a closure takes a plain type sends the record to the error handler; take an `Option` where nulls are
-/// to be expected (keys of a topic without keys, for instance).
+/// A null where a closure takes a plain type sends the record to the error handler; take an
+/// `Option` where nulls are to be expected (keys of a topic without keys, for instance).
 #[derive(Debug)]
 pub struct KStream<K, V> {
     pub(crate) graph: Graph,
@@ -22,7 +22,6 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         KStream { graph: graph.clone(), node, key_changed, types: PhantomData }
     }
 
-    /// Adds a step without state that leaves keys as they are.
     pub(crate) fn with_same_keys<W: Datum>(
         &self,
         operation: &str,
@@ -32,7 +31,6 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         KStream::at(&self.graph, node, self.key_changed)
     }
 
-    /// Adds a step without state that may change keys.
     pub(crate) fn with_new_keys<L: Datum, W: Datum>(
         &self,
         operation: &str,
@@ -42,7 +40,7 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         KStream::at(&self.graph, node, true)
     }
 
-    /// A node at which the events are partitioned by their keys: behind the repartition topic `name`, if keys were changed.
+    /// Returns a node partitioned by key, using the repartition topic `name` if the key changed.
     pub(crate) fn partitioned(&self, name: &str) -> NodeId {
         if self.key_changed {
             self.graph.lock().repartition_stream_with(name, self.node, K::format())

@@ -16,22 +16,21 @@ pub struct KTable<K, V> {
 }
 
 impl<K: Datum, V: Datum> KTable<K, V> {
-    /// A table whose rows are in no store.
+    /// Creates an unmaterialized table.
     pub(crate) fn at(graph: &Graph, node: NodeId) -> KTable<K, V> {
         KTable { graph: graph.clone(), node, store: None, types: PhantomData }
     }
 
-    /// A table whose rows are in `store`.
     pub(crate) fn stored(graph: &Graph, node: NodeId, store: &str) -> KTable<K, V> {
         KTable { store: Some(Str::copy(store)), ..KTable::at(graph, node) }
     }
 
-    /// The store that has the rows, if any has.
+    /// Returns the store's name if the table is materialized.
     pub fn store_name(&self) -> Option<&str> {
         self.store.as_deref()
     }
 
-    /// Adds a step without state, which makes `row` of each row.
+    /// Adds a stateless step that maps each row with `row`.
     pub(crate) fn with_same_keys<W: Datum>(
         &self,
         operation: &str,

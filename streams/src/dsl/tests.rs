@@ -38,9 +38,9 @@ fn word_count() -> StreamsBuilder {
     builder
 }
 
-/// Steps that each stay within their limits, and results that all share one text.
+/// Each step stays within its limits, and all results share one string.
 #[test]
-fn a_record_with_too_large_results_fails_alone() {
+fn oversized_results_fail_only_their_record() {
     let builder = StreamsBuilder::new();
     builder
         .stream::<Option<String>, Str>("lines")
@@ -95,7 +95,7 @@ fn word_count_of_the_tutorial() {
 }
 
 #[test]
-fn names_make_topics_and_stores() {
+fn step_names_determine_topic_and_store_names() {
     let driver = drive(word_count());
     assert!(driver.written("test-by-word-repartition").is_empty());
     let topology = driver.topology();
@@ -165,9 +165,9 @@ fn an_aggregate_of_a_table_adds_and_subtracts() {
     assert_eq!(score("nobody", None), None);
 }
 
-/// As Kafka's `KTableAggregate`.
+/// Matches Kafka's `KTableAggregate`.
 #[test]
-fn a_group_that_was_emptied_begins_from_init_within_the_same_change() {
+fn emptied_group_restarts_from_init_within_one_change() {
     let builder = StreamsBuilder::new();
     builder
         .table::<String, i64>("scores", "score-table")
@@ -191,7 +191,7 @@ fn a_group_that_was_emptied_begins_from_init_within_the_same_change() {
 }
 
 #[test]
-fn json_that_is_not_changed_is_written_as_it_was_read() {
+fn unmodified_json_is_written_verbatim() {
     let builder = StreamsBuilder::new();
     let stream = builder.stream::<Option<String>, Value>("in").filter(|_, _: &Value| true);
     stream.to("out");
@@ -206,7 +206,7 @@ fn json_that_is_not_changed_is_written_as_it_was_read() {
 }
 
 #[test]
-fn long_integers_are_keys_of_their_own() {
+fn long_integers_are_distinct_keys() {
     let builder = StreamsBuilder::new();
     let stream = builder.stream::<Value, String>("in");
     stream.group_by_key("direct").count("counts").to_stream().to("out");
@@ -221,9 +221,9 @@ fn long_integers_are_keys_of_their_own() {
     assert_eq!(driver.rows("counts", 10).unwrap().len(), 3);
 }
 
-/// They were rounded, not always to the nearest double.
+/// Earlier releases rounded these keys, not always to the nearest double.
 #[test]
-fn rows_that_earlier_releases_wrote_for_long_integers_go_on() {
+fn migrates_legacy_long_integer_rows() {
     for (rounded, whole) in [
         ("[1.2345678901234567e+19]", "[12345678901234567890]"),
         ("[4.88718942588796e+19]", "[48871894258879596682]"),
@@ -238,7 +238,7 @@ fn rows_that_earlier_releases_wrote_for_long_integers_go_on() {
         let rows = driver.rows("counts", 10).unwrap();
         assert_eq!(rows.len(), 1, "{rows:?}");
         assert_eq!((rows[0].0.to_string(), &rows[0].1), (whole.to_owned(), &Value::Int(3)));
-        // Whoever reads the counts sees the old key go.
+        // Consumers of the counts see a tombstone for the old key.
         let written = driver.written("out").iter();
         let written: Vec<_> =
             written.map(|output| (output.key.clone().unwrap(), output.value.is_some())).collect();
@@ -247,7 +247,7 @@ fn rows_that_earlier_releases_wrote_for_long_integers_go_on() {
     }
 }
 
-/// As while a worker of an earlier release still writes rounded keys.
+/// Simulates a worker of an earlier release that still writes rounded keys.
 #[test]
 fn no_record_is_lost_while_a_key_comes_in_both_forms() {
     let builder = StreamsBuilder::new();
@@ -262,9 +262,9 @@ fn no_record_is_lost_while_a_key_comes_in_both_forms() {
     assert_eq!(counts.sum::<i64>(), 4);
 }
 
-/// What a table's rows had added under the rounded key is subtracted there.
+/// Contributions made under the rounded key are subtracted from that key.
 #[test]
-fn groups_of_a_table_are_right_once_its_rows_were_written_again() {
+fn table_groups_are_correct_after_rows_are_rewritten() {
     let builder = StreamsBuilder::new();
     let table = builder.table::<String, Value>("orders", "orders");
     table
@@ -297,7 +297,7 @@ fn programs_see_long_integers_as_text_and_as_doubles() {
 }
 
 #[test]
-fn keys_that_stay_need_no_repartition() {
+fn unchanged_keys_need_no_repartition() {
     let builder = StreamsBuilder::new();
     let stream = builder.stream::<String, String>("in");
     stream
@@ -321,7 +321,7 @@ fn keys_that_stay_need_no_repartition() {
 }
 
 #[test]
-fn every_stateless_step_does_its_own() {
+fn stateless_steps_produce_expected_output() {
     let seen = Arc::new(Mutex::new(Vec::new()));
     let builder = StreamsBuilder::new();
     let stream: KStream<String, String> = builder.stream("in");
@@ -379,7 +379,7 @@ impl Processor for Numbering {
 }
 
 #[test]
-fn a_processor_of_ones_own_has_its_stores() {
+fn custom_processor_accesses_its_stores() {
     let builder = StreamsBuilder::new();
     builder.add_store("numbers", Serde::String, Serde::Long);
     builder
@@ -409,7 +409,7 @@ fn a_broken_record_is_reported_and_the_next_one_processed() {
 }
 
 #[test]
-fn topologies_that_cannot_be_are_refused() {
+fn rejects_invalid_topologies() {
     let build = |f: fn(&StreamsBuilder)| {
         let builder = StreamsBuilder::new();
         f(&builder);

@@ -1,4 +1,4 @@
-//! Event time that is taken from the records of a topic (Kafka's `TimestampExtractor`).
+//! Event time extraction (Kafka's `TimestampExtractor`).
 
 use super::{Datum, KStream, KTable, StreamsBuilder};
 use crate::Format;
@@ -6,8 +6,9 @@ use crate::topology::TimestampExtractor;
 use std::sync::Arc;
 
 impl StreamsBuilder {
-    /// [`StreamsBuilder::stream_with`] whose events have the time (ms) that `time_of` returns for their key, their value and their
-    /// timestamp in the topic. Inputs are ordered by that time, and it moves stream time. An event whose time is negative is dropped.
+    /// Like [`StreamsBuilder::stream_with`], but `time_of` computes the event time in milliseconds
+    /// from the key, value and record timestamp. Event time orders inputs and advances stream time.
+    /// Events with a negative time are dropped.
     ///
     /// ```
     /// use streams::Datum;
@@ -32,7 +33,8 @@ impl StreamsBuilder {
         stream
     }
 
-    /// [`StreamsBuilder::table_with`] with times as in [`StreamsBuilder::stream_with_timestamps`]. `time_of` gets no value for a deletion.
+    /// [`StreamsBuilder::table_with`] with times as in [`StreamsBuilder::stream_with_timestamps`].
+    /// `time_of` gets no value for a deletion.
     pub fn table_with_timestamps<K: Datum, V: Datum>(
         &self,
         topic: &str,
@@ -56,7 +58,7 @@ mod tests {
     use crate::{Datum, StreamsBuilder, TestDriver};
 
     #[test]
-    fn an_event_has_the_time_in_its_value_and_is_dropped_if_that_is_negative() {
+    fn extracts_event_time_and_drops_negative_times() {
         let builder = StreamsBuilder::new();
         let time_of = |_: String, value: String, _| value.parse().unwrap();
         builder.stream_with_timestamps("in", String::format(), String::format(), time_of).to("out");

@@ -2,8 +2,8 @@
 //!
 //! | elements | bytes |
 //! |---|---|
-//! | of one size | 0, how many are null, their indexes, how many there are, those that are not null |
-//! | others | 1, how many there are, each after its length, which is -1 for null |
+//! | fixed size | 0, null count, null indexes, element count, non-null elements |
+//! | variable size | 1, element count, length-prefixed elements (-1 for null) |
 
 use super::uuid::UUID_BYTES;
 use super::{Codec, Format, FormatError};
@@ -14,11 +14,12 @@ use std::collections::BTreeSet;
 const ONE_SIZE: u8 = 0;
 const WITH_LENGTHS: u8 = 1;
 const NULL_LENGTH: i32 = -1;
-/// Longest list that is written. No topic takes as much; a list that refers to one text often may have more.
+/// Maximum serialized size. It exceeds any topic's limit, but lists of shared strings can reach it.
 const MAX_BYTES: usize = 128 * 1024 * 1024;
 
 impl Format {
-    /// A list whose elements are null or in the format `element` (`ListSerializer`), which must need no registry.
+    /// A list whose elements are null or in the format `element` (`ListSerializer`), which must
+    /// need no registry.
     pub fn list(element: Format) -> Format {
         let element_bytes = match element.to_string().as_str() {
             "short" => Some(2),
@@ -34,7 +35,7 @@ impl Format {
 #[derive(Debug)]
 struct List {
     element: Format,
-    /// For the elements that Kafka writes without their lengths.
+    /// Size of fixed-size elements, which Kafka writes without a length.
     element_bytes: Option<usize>,
 }
 

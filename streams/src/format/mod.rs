@@ -1,5 +1,5 @@
-//! Formats: how keys and values are written in topics and stores. A [`Format`] is one of the plain [`Serde`]s, or any
-//! [`Codec`].
+//! Formats: how keys and values are written in topics and stores. A [`Format`] is one of the plain
+//! [`Serde`]s, or any [`Codec`].
 
 mod list;
 mod numbers;
@@ -16,59 +16,63 @@ use futures_util::future::BoxFuture;
 use std::fmt;
 use std::sync::Arc;
 
-/// A serializer and its deserializer. Neither is given a null: that is an absent key or value in every format.
+/// A serializer and deserializer. Neither receives nulls, which every format encodes as an absent
+/// key or value.
 pub trait Codec: Send + Sync + fmt::Debug {
-    /// Two codecs of one name read each other's bytes.
+    /// Returns the codec's name. Codecs with the same name must be wire-compatible.
     fn name(&self) -> String;
 
-    /// The type of what [`Codec::read`] returns.
+    /// Returns the type of the values from [`Codec::read`].
     fn type_of(&self) -> Type;
 
     fn read(&self, bytes: &Bytes) -> Result<Value, FormatError>;
 
     fn write(&self, value: &Value) -> Result<Bytes, FormatError>;
 
-    /// Whether it holds only some values of its type, and writes no bytes that the type's plain serde writes for another.
+    /// Returns whether the codec supports only a subset of its type, with encodings that never
+    /// collide with the plain serde's encoding of another value.
     #[doc(hidden)]
     fn is_narrow(&self) -> bool {
         false
     }
 
-    /// How many bytes at the end of a key are its window. They have no part in choosing its partition in an output topic.
+    /// Returns the length of a key's window suffix, which is ignored when partitioning output
+    /// topics.
     fn window_bytes(&self) -> usize {
         0
     }
 
-    /// Whether its schemas are in a registry. Then equal values may have different bytes, and no store or repartition topic has the
-    /// format.
+    /// Returns whether the codec uses a schema registry. If so, equal values may encode
+    /// differently, and stores and repartition topics cannot use it.
     fn uses_registry(&self) -> bool {
         false
     }
 
-    /// For a codec that uses a registry: fetches the schema that it lacks for `purpose`; `None` if it lacks none. [`Codec::read`] and
-    /// [`Codec::write`] never wait, so a worker calls this before them, and again for as long as it fails.
+    /// Fetches the schema needed for `purpose`, or returns `None` if none is missing.
+    /// [`Codec::read`] and [`Codec::write`] never block, so a worker calls this first and retries
+    /// until it succeeds.
     fn fetch(&self, _purpose: Purpose<'_>) -> Option<Fetch<'_>> {
         None
     }
 
-    /// For a codec that writes with a registry: its subject, and the schema that it registers there, if it does.
+    /// Returns a registry writer's subject and the schema that it registers, if any.
     fn subject(&self) -> Option<(&str, Option<&str>)> {
         None
     }
 }
 
-/// What a schema is needed for.
+/// The operation that needs a schema.
 #[derive(Clone, Copy, Debug)]
 pub enum Purpose<'a> {
     Reading(&'a Bytes),
     Writing,
 }
 
-/// A request to a registry. It fails with the reason why the worker has to wait. That the registry does not have the schema of a record
-/// is no failure here, but one of [`Codec::read`].
+/// A registry request, whose error explains why the worker must wait. An unknown record schema is
+/// reported by [`Codec::read`] instead.
 pub type Fetch<'a> = BoxFuture<'a, Result<(), String>>;
 
-/// Bytes that are not in their format, or a value that the format cannot hold.
+/// A serialization or deserialization error.
 #[derive(Debug, thiserror::Error, PartialEq)]
 #[non_exhaustive]
 pub enum FormatError {
@@ -120,7 +124,7 @@ impl Format {
         }
     }
 
-    /// The plain serde that this format is; `Serde::Bytes` for a codec.
+    /// Returns the plain serde, or `Serde::Bytes` for a codec.
     pub fn serde(&self) -> Serde {
         match &self.0 {
             Kind::Plain(serde) => *serde,
@@ -135,8 +139,8 @@ impl Format {
         }
     }
 
-    /// Whether keys have to be repartitioned to meet those of `other`. Windowed keys never are: in users' topics their windows have no
-    /// part in choosing the partition.
+    /// Returns whether co-partitioning with `other` requires a repartition. Never true for windowed
+    /// keys, whose windows do not affect partitioning in user topics.
     pub(crate) fn partitions_unlike(&self, other: &Format) -> bool {
         self != other && self.window_bytes() == 0 && other.window_bytes() == 0
     }
@@ -156,8 +160,8 @@ impl Format {
         matches!(&self.0, Kind::Codec(codec) if codec.uses_registry())
     }
 
-    /// Whether steps can rely on how a topic with such keys is partitioned. The bytes of a key depend on the id of its schema, and
-    /// lists are JSON in repartition topics.
+    /// Returns whether steps can rely on the partitioning of such keys. Registry keys vary with the
+    /// schema id, and lists become JSON in repartition topics.
     pub(crate) fn keeps_partitions(&self) -> bool {
         !self.uses_registry() && !matches!(self.type_of(), Type::List(_))
     }

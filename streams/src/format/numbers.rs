@@ -1,4 +1,4 @@
-//! Kafka's numbers of fewer than 8 bytes. While they are processed they are ints and doubles like any other.
+//! Kafka's numeric formats narrower than 8 bytes. Values are processed as regular ints and doubles.
 
 use super::{Codec, Format, FormatError};
 use crate::{Type, Value};

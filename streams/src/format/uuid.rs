@@ -1,4 +1,4 @@
-//! Kafka's UUIDs, which are text in a topic too.
+//! Kafka's UUID format, which is serialized as a string.
 
 use super::{Codec, Format, FormatError};
 use crate::{Type, Value};

@@ -1,12 +1,12 @@
-//! Keys that are repartitioned to meet those of a topic whose format does not hold every key of its type.
+//! Key format for co-partitioning with a topic whose format cannot represent every key.
 
 use super::{Codec, Format, FormatError, Kind};
 use crate::{Serde, Type, Value};
 use bytes::Bytes;
 
 impl Format {
-    /// This format for the keys that it holds exactly, and the plain serde of its type for the others, which no topic in this format
-    /// has. It keeps the name, since a key that both hold has the same bytes, and so the same partition.
+    /// Extends this format with a fallback to the plain serde for keys that it cannot represent
+    /// exactly. The name is unchanged, since representable keys keep their bytes and partition.
     pub(crate) fn widened(&self) -> Format {
         match &self.0 {
             Kind::Codec(codec) if codec.is_narrow() => Format::new(Widened {
@@ -25,7 +25,7 @@ struct Widened {
 }
 
 impl Widened {
-    /// `None` if the narrow format refuses the key, or would change it.
+    /// Returns `None` if the narrow format rejects or alters the key.
     fn exactly(&self, key: &Value, wide: &Bytes) -> Option<Bytes> {
         let bytes = self.narrow.write(key).ok()??;
         let read = self.narrow.read(Some(&bytes)).ok()?;
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_key_is_kept_and_those_that_fit_have_the_bytes_of_the_format() {
+    fn all_keys_round_trip_and_narrow_keys_keep_their_bytes() {
         let uuid = "123e4567-e89b-12d3-a456-426614174000";
         for (narrow, fits, other) in [
             (Format::int(), Value::Int(-7), Value::Int(5_000_000_000)),

@@ -1,4 +1,5 @@
-//! Windowed keys in topics, as Kafka's `TimeWindowedSerializer` and `SessionWindowedSerializer` write them.
+//! Windowed keys in topics, as Kafka's `TimeWindowedSerializer` and `SessionWindowedSerializer`
+//! write them.
 
 use super::{Codec, Fetch, Format, FormatError, Purpose};
 use crate::{Type, Value, Window};

@@ -1,7 +1,8 @@
-//! Reads a number of JSON as a double.
+//! Parses JSON numbers as doubles.
 //!
-//! With more than 15 digits, or far from 1, the result is not always the nearest double. It must not change: it may be part of a key, by
-//! which a record finds its partition and its row in a store. So it does not depend on the features that a program gives `serde_json`.
+//! With more than 15 digits or a large exponent, the result is not always the nearest double. It
+//! must stay stable because keys determine partitions and store rows, so it does not depend on the
+//! enabled `serde_json` features.
 
 use std::sync::LazyLock;
 
@@ -12,7 +13,7 @@ static POWERS: LazyLock<Vec<f64>> = LazyLock::new(|| {
     (0..=MAX_POWER).filter_map(|power| format!("1e{power}").parse().ok()).collect()
 });
 
-/// `text` is a number as JSON's grammar has it. `None` if it is too large for a double.
+/// Parses a valid JSON number. Returns `None` if it overflows a double.
 pub(crate) fn read(text: &str) -> Option<f64> {
     let unsigned = text.trim_start_matches('-');
     let (digits, exponent) = unsigned.split_once(['e', 'E']).unwrap_or((unsigned, "0"));
@@ -26,7 +27,7 @@ pub(crate) fn read(text: &str) -> Option<f64> {
     Some(if unsigned.len() < text.len() { -size } else { size })
 }
 
-/// Appends digits until one does not fit. Returns how many have fitted.
+/// Appends digits until one would overflow. Returns the number appended.
 fn append(number: &mut u64, digits: &str) -> usize {
     let fits = |digit: &u8| {
         let longer = number.checked_mul(10).and_then(|it| it.checked_add(u64::from(digit - b'0')));

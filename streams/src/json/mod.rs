@@ -8,10 +8,9 @@ mod write;
 pub(crate) use read::{LayoutReader, read, read_shared};
 pub(crate) use write::write;
 
-/// Deepest nesting that is read, which is `serde_json`'s. Nothing deeper is written.
+/// Maximum nesting depth for reading and writing. Matches `serde_json`.
 const MAX_DEPTH: u32 = 127;
 
-/// Why a value has no JSON text.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub(crate) enum JsonError {
     #[error("{0} is not JSON")]
@@ -24,7 +23,8 @@ pub(crate) enum JsonError {
     TooDeep,
 }
 
-/// The position of the first quote, backslash or control character. It looks at eight bytes at a time.
+/// The position of the first quote, backslash or control character. It looks at eight bytes at a
+/// time.
 fn end_of_plain_text(bytes: &[u8]) -> Option<usize> {
     const ONES: u64 = u64::MAX / 0xff;
     let below = |word: u64, byte: u8| word.wrapping_sub(ONES * u64::from(byte)) & !word;

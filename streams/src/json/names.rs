@@ -1,5 +1,5 @@
-//! The names of fields, which most records have in common. A name that is known here needs no check that it is UTF-8, and no count of
-//! the references to the record's buffer.
+//! Interned field names, which avoid UTF-8 validation and reference counting of the record's
+//! buffer.
 
 use protocol::Str;
 use std::hash::BuildHasher;
@@ -7,10 +7,10 @@ use std::sync::OnceLock;
 
 const MAX_NAME_BYTES: usize = 32;
 
-/// A name has one place, and the first one that comes keeps it.
+/// Each name maps to one slot, and the first occupant is never evicted.
 static NAMES: [OnceLock<Box<str>>; 2048] = [const { OnceLock::new() }; 2048];
 
-/// `None` for a name that is long, is not UTF-8, or whose place another one has.
+/// Interns a name. Returns `None` if it is too long, is not UTF-8, or its slot is taken.
 #[inline]
 pub(super) fn shared(name: &[u8]) -> Option<Str> {
     if name.len() > MAX_NAME_BYTES {
@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_is_never_taken_for_another_one() {
+    fn colliding_names_stay_distinct() {
         let names = (0..2 * NAMES.len()).map(|number| format!("field{number}"));
         let known = names.filter_map(|name| Some((shared(name.as_bytes())?, name)));
         let known = known.inspect(|(shared, name)| assert_eq!(shared, name)).count();

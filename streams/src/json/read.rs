@@ -1,4 +1,4 @@
-//! JSON text → value. An integer that no 64 bits hold keeps its digits.
+//! JSON parser that preserves the digits of integers beyond 64 bits.
 
 mod layout;
 
@@ -11,10 +11,9 @@ use bytes::Bytes;
 use protocol::Str;
 use std::sync::Arc;
 
-/// Most digits that 64 bits always hold.
+/// Maximum number of digits that always fits in 64 bits.
 const SHORT_DIGITS: usize = 18;
 
-/// The value of a JSON text.
 pub(crate) fn read(bytes: &[u8]) -> Result<Value, serde_json::Error> {
     read_shared(&Bytes::copy_from_slice(bytes))
 }
@@ -23,12 +22,12 @@ pub(crate) fn read(bytes: &[u8]) -> Result<Value, serde_json::Error> {
 pub(crate) fn read_shared(text: &Bytes) -> Result<Value, serde_json::Error> {
     match (Reader { text, at: 0, depth: 0 }).document() {
         Some(value) => Ok(value),
-        // Its error says what is wrong, and where.
+        // Reparse with `serde_json` for a descriptive error.
         None => serde_json::from_slice(text),
     }
 }
 
-/// A number's value; `text` is one as JSON's grammar has it. `None` for a decimal that is out of a double's range.
+/// Parses a valid JSON number. Returns `None` for a decimal outside the range of a double.
 fn number(text: &str) -> Option<Value> {
     let is_integer = text.trim_start_matches('-').bytes().all(|b| b.is_ascii_digit());
     // Minus zero is a double.
@@ -55,7 +54,7 @@ impl Reader<'_> {
         self.text.get(self.at).copied()
     }
 
-    /// The next character that is not a blank.
+    /// Returns the next non-whitespace byte.
     fn next(&mut self) -> Option<u8> {
         while let Some(b' ' | b'\n' | b'\t' | b'\r') = self.here() {
             self.at += 1;
@@ -90,7 +89,7 @@ impl Reader<'_> {
         value
     }
 
-    /// Behind an element: whether another one follows, up to `end`.
+    /// Returns whether another element follows before `end`.
     fn goes_on(&mut self, end: u8) -> Option<bool> {
         let next = self.next()?;
         self.at += 1;
@@ -147,7 +146,7 @@ impl Reader<'_> {
         self.string()
     }
 
-    /// A text, from its opening quote on.
+    /// Parses a string, starting at its opening quote.
     fn string(&mut self) -> Option<Str> {
         let start = self.at;
         let mut has_escapes = false;
@@ -189,7 +188,7 @@ impl Reader<'_> {
         number(str::from_utf8(self.text.get(start..self.at)?).ok()?)
     }
 
-    /// Passes the most common kind of number, if one is here: a positive integer that cannot overflow.
+    /// Fast path for a positive integer that cannot overflow.
     fn short_integer(&mut self) -> Option<i64> {
         let rest = self.text.get(self.at..).filter(|rest| matches!(rest, [b'1'..=b'9', ..]))?;
         let (mut value, mut length) = (0, 0);
@@ -204,14 +203,14 @@ impl Reader<'_> {
         Some(value)
     }
 
-    /// Passes one character if it is one of `any`.
+    /// Consumes one byte if it is in `any`.
     fn skip(&mut self, any: &[u8]) -> bool {
         let found = self.here().is_some_and(|here| any.contains(&here));
         self.at += usize::from(found);
         found
     }
 
-    /// Passes at least one digit.
+    /// Consumes one or more digits.
     fn digits(&mut self) -> Option<()> {
         let start = self.at;
         while self.here().is_some_and(|here| here.is_ascii_digit()) {

@@ -1,4 +1,4 @@
-//! Value → JSON text.
+//! JSON serializer.
 
 use super::{JsonError, MAX_DEPTH, end_of_plain_text};
 use crate::Value;
@@ -6,7 +6,7 @@ use protocol::TextKind;
 
 const USUAL_BYTES: usize = 128;
 
-/// The JSON text of `value`, which may have `max_bytes`: parts that a value shares are written each time.
+/// Serializes `value` to at most `max_bytes`. Shared parts are written once per reference.
 pub(crate) fn write(value: &Value, max_bytes: usize) -> Result<Vec<u8>, JsonError> {
     let mut writer = Writer { out: Vec::with_capacity(USUAL_BYTES), max_bytes };
     writer.value(value, 0)?;
@@ -94,7 +94,7 @@ mod tests {
     use protocol::Str;
 
     #[test]
-    fn it_writes_what_serde_writes() {
+    fn matches_serde_json() {
         let map = Map::from([
             (Str::from("ž\"\n"), Value::list(vec![1.into(), 1.5.into(), 100.0.into(), "x".into()])),
             (Str::from("a"), Value::list(vec![Value::Null, true.into(), false.into()])),
@@ -106,14 +106,14 @@ mod tests {
     }
 
     #[test]
-    fn it_writes_as_deep_as_is_read() {
+    fn write_depth_limit_matches_read_limit() {
         let deepest = (0..MAX_DEPTH).fold(Value::Int(1), |inner, _| Value::list(vec![inner]));
         assert_eq!(crate::json::read(&write(&deepest, 1000).unwrap()).unwrap(), deepest);
         assert_eq!(write(&Value::list(vec![deepest]), 1000), Err(JsonError::TooDeep));
     }
 
     #[test]
-    fn a_text_that_is_shared_often_is_written_only_up_to_the_limit() {
+    fn shared_strings_count_toward_size_limit() {
         let text = Value::from("x".repeat(1000));
         let value = Value::list(vec![text; 1_000_000]);
         assert_eq!(write(&value, 10_000), Err(JsonError::TooLong(10_000)));

@@ -29,7 +29,7 @@ impl Aggregation {
 }
 
 impl<K: Datum, V: Datum> KGroupedStream<K, V> {
-    /// Aggregates the events of each key, from `init` on, in the store `name`.
+    /// Aggregates the events of each key in the store `name`, starting from `init`.
     pub fn aggregate<A: Datum>(
         &self,
         name: &str,
@@ -86,7 +86,7 @@ tests:
     }
 }
 
-/// The field `init`: the first aggregate, and the type of all.
+/// Compiles `init`, which determines the initial value and type of the aggregate.
 pub(super) fn initial(step: &mut StepCompiler<'_, '_>, source: &str) -> Option<(Value, Type)> {
     let init = step.expression(source, "init", &Scope::none())?;
     let ty = init.type_of().clone();
@@ -97,7 +97,7 @@ pub(super) fn initial(step: &mut StepCompiler<'_, '_>, source: &str) -> Option<(
         .map_or_else(|why| step.refuse("init", why), |init| Some((init, ty)))
 }
 
-/// The field `merge`; `Some(None)` where there is nothing to merge.
+/// Compiles `merge`. Returns `Some(None)` if it is not needed.
 pub(super) fn merger(
     step: &mut StepCompiler<'_, '_>,
     groups: &dyn Groups,
@@ -122,7 +122,7 @@ pub(super) fn merger(
     }
 }
 
-/// An aggregate's next value, which must be of the aggregate's type.
+/// Compiles an update expression, which must have the aggregate's type.
 pub(super) fn next_aggregate(
     step: &mut StepCompiler<'_, '_>,
     source: &str,
@@ -133,7 +133,7 @@ pub(super) fn next_aggregate(
     step.typed_expression(source, field, scope, ("the aggregate", ty)).map(expressions::aggregate)
 }
 
-/// The field `subtract`; `Some(None)` where there is nothing to subtract.
+/// Compiles `subtract`. Returns `Some(None)` if it is not needed.
 pub(super) fn subtraction(
     step: &mut StepCompiler<'_, '_>,
     groups: &dyn Groups,

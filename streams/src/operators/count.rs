@@ -38,7 +38,8 @@ impl<K: Datum, V: Datum> KGroupedStream<K, V> {
 }
 
 impl<K: Datum, V: Datum> KGroupedTable<K, V> {
-    /// Counts the rows of each group, in the store `name`. A group that empties stays, with a count of 0.
+    /// Counts the rows of each group, in the store `name`. A group that empties stays, with a count
+    /// of 0.
     pub fn count(&self, name: &str) -> KTable<K, i64> {
         self.aggregated(name, Aggregation::count())
     }
@@ -76,7 +77,7 @@ mod tests {
     use crate::operators::testing::refused;
 
     #[test]
-    fn it_needs_groups() {
+    fn requires_grouped_input() {
         let message = "pipelines[0].steps[0].count: count needs groups, and this is a stream: put a step with groupBy or groupByKey before it";
         refused("events", "[{name: c, count: {}}]", message);
     }

@@ -1,4 +1,4 @@
-//! What a record that fails does to others: to those that are held back with it, and to the rows that follow from a table's.
+//! Effects of a failed record on other buffered records and on downstream table rows.
 
 use super::testing::{pipe, written};
 use super::windows::tests::ms;
@@ -15,14 +15,14 @@ fn drive(build: impl FnOnce(&StreamsBuilder)) -> TestDriver {
     TestDriver::new(builder.build().unwrap()).unwrap()
 }
 
-/// The records that the error handler has got, as `key=value@timestamp`.
+/// Returns the failed records as `key=value@timestamp`.
 fn failed(driver: &mut TestDriver) -> Vec<String> {
     let text = |bytes: Option<Bytes>| String::from_utf8(bytes.unwrap().into()).unwrap();
     let inputs = driver.take_failures().into_iter().map(|failure| failure.input);
     inputs.map(|i| format!("{}={}@{}", text(i.key), text(i.value), i.timestamp_ms)).collect()
 }
 
-/// Text, of which `bad` is written and cannot be read.
+/// A string for which `bad` serializes but fails to deserialize.
 struct Fragile(String);
 
 #[derive(Debug)]
@@ -71,7 +71,7 @@ fn assert_only_bad_fails(mut driver: TestDriver) {
 }
 
 #[test]
-fn a_held_record_that_cannot_be_read_fails_alone() {
+fn unreadable_buffered_record_fails_alone() {
     let suppressed = drive(|builder| {
         let table = builder.table::<String, String>("in", "t").map_values(Fragile);
         let limits = BufferLimits::unbounded();
@@ -91,7 +91,7 @@ fn unless_bad(value: String) -> Option<String> {
 }
 
 #[test]
-fn a_held_record_that_fails_below_is_the_dead_letter() {
+fn buffered_record_failing_downstream_is_dead_lettered() {
     let closed = drive(|builder| {
         let groups = builder.stream::<String, String>("in").group_by_key("g");
         let windows = groups.windowed_by(TimeWindows::tumbling(ms(10)).unwrap());
@@ -107,7 +107,7 @@ fn a_held_record_that_fails_below_is_the_dead_letter() {
     [closed, joined].into_iter().for_each(assert_only_bad_fails);
 }
 
-/// Text; a step that takes it fails on `bad`.
+/// A string for which `bad` fails the consuming step.
 struct Checked(String);
 
 impl crate::Datum for Checked {
@@ -124,7 +124,7 @@ impl crate::Datum for Checked {
 }
 
 #[test]
-fn a_row_that_cannot_be_joined_is_taken_out_of_the_aggregates_below() {
+fn failed_join_row_is_retracted_from_downstream_aggregates() {
     type Step = fn(KTable<String, Checked>, KTable<String, String>) -> KTable<String, String>;
     let steps: [Step; 2] = [
         |rows, other| rows.join("j", &other, |_, value, _| value.0),

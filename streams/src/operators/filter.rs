@@ -16,8 +16,8 @@ fn filter_stream(holds: Predicate) -> Supplier {
     })
 }
 
-/// A row that no longer passes is deleted downstream; one that did not pass before leaves no trace, unless the table is
-/// versioned: a deletion is a version there.
+/// Emits a tombstone for a row that stops passing. A row that already failed emits nothing, except
+/// in a versioned table, where a tombstone is a version.
 fn filter_table(holds: Predicate, is_versioned: bool) -> Supplier {
     supply(move |context, mut record| {
         let keep = |value: &Value| {
@@ -142,7 +142,7 @@ pipelines:
     }
 
     #[test]
-    fn it_needs_a_condition_and_no_groups() {
+    fn requires_condition_and_ungrouped_input() {
         let steps = "[{name: f, filter: {where: value}}]";
         refused("events", steps, "filter.where: `value` is string and a condition is needed");
         let steps = "[{name: f, filter: {where: offset > 1}}]";

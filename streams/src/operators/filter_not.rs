@@ -61,7 +61,7 @@ mod tests {
     use crate::operators::testing::run;
 
     #[test]
-    fn a_deletion_stays_one_and_a_null_event_is_asked_about() {
+    fn preserves_tombstones_and_evaluates_null_events() {
         let input = ["k=a@1", "k=-@2", "k=b@3"];
         let builder = StreamsBuilder::new();
         builder

@@ -1,4 +1,4 @@
-//! `flatMap`: any number of records, with keys of their own, of each record.
+//! `flatMap`: transforms each record into zero or more records with new keys.
 
 use super::flat_map_values::list;
 use crate::app::{Flow, Operator, Shape, StepCompiler, expressions};
@@ -9,7 +9,7 @@ use crate::{Datum, KStream, Value};
 use app_spec::operations::FlatMap;
 
 impl<K: Datum, V: Datum> KStream<K, V> {
-    /// Any number of events of each, as pairs of key and value.
+    /// Transforms each event into zero or more key-value pairs.
     pub fn flat_map<L: Datum, W: Datum, I: IntoIterator<Item = (L, W)>>(
         &self,
         f: impl Fn(K, V) -> I + Send + Sync + 'static,

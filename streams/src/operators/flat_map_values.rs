@@ -1,4 +1,4 @@
-//! `flatMapValues`: any number of values of each record.
+//! `flatMapValues`: transforms each record into zero or more values.
 
 use crate::app::{Flow, Operator, StepCompiler, expressions};
 use crate::processor::{ValuesFn, supply};
@@ -20,7 +20,7 @@ fn flat_map_values(f: ValuesFn) -> Supplier {
 }
 
 impl<K: Datum, V: Datum> KStream<K, V> {
-    /// Any number of events of each, with its key.
+    /// Transforms each event into zero or more events with the same key.
     pub fn flat_map_values<W: Datum, I: IntoIterator<Item = W>>(
         &self,
         f: impl Fn(V) -> I + Send + Sync + 'static,
@@ -56,7 +56,8 @@ tests:
     }
 }
 
-/// An expression of a list, and the type of its elements. `single` is the operation that takes no list.
+/// Compiles a list expression and returns its element type. `single` is the non-list counterpart of
+/// the operation.
 pub(super) fn list(
     step: &mut StepCompiler<'_, '_>,
     source: &str,
@@ -84,7 +85,7 @@ mod tests {
     use crate::operators::testing::refused;
 
     #[test]
-    fn it_needs_a_list() {
+    fn requires_list() {
         let message = "`value` is string and flatMapValues needs a list: use [value], or mapValues";
         refused("events", "[{name: f, flatMapValues: {value: value}}]", message);
     }

@@ -1,4 +1,4 @@
-//! `foreach`: does something with every record, at the end of a stream.
+//! `foreach`: a terminal action on each record.
 
 use super::peek::log;
 use crate::app::{Ending, Flow, Operator, StepCompiler};
@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_follows_it() {
+    fn is_terminal() {
         let steps = "[{name: f, foreach: {message: value}}]";
         refused(
             "events",

@@ -8,8 +8,8 @@ use protocol::Str;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-/// A table of which every worker has all rows. It has those that its topic had when the worker started before any event is processed;
-/// later ones take effect as they are read, whatever their timestamps.
+/// A table that is fully replicated to every worker. Existing rows are loaded before processing
+/// starts. Later updates apply as they are read, regardless of timestamp.
 #[derive(Debug)]
 pub struct GlobalKTable<K, V> {
     rows: GlobalRows,
@@ -19,7 +19,7 @@ pub struct GlobalKTable<K, V> {
 /// A global table as its joins see it.
 #[derive(Clone, Debug)]
 pub(crate) struct GlobalRows {
-    /// Among the topology's global tables.
+    /// Index into the topology's global tables.
     pub index: usize,
     name: Str,
     pub key: Format,
@@ -32,7 +32,7 @@ impl GlobalRows {
         GlobalRows { index: graph.add_global_table(table), name, key, value }
     }
 
-    /// Null where there is no row.
+    /// Returns the row, or null if there is none.
     fn get(&self, context: &Context<'_>, key: &Value) -> Result<Value, ProcessError> {
         let Some((globals, key)) = context.stores.globals.as_ref().zip(self.key.write(key)?) else {
             return Ok(Value::Null);
@@ -42,7 +42,8 @@ impl GlobalRows {
         })
     }
 
-    /// A step that forwards what `join` makes of each event and the row of `key_of` it, which is null if there is none.
+    /// Builds a step that applies `join` to each event and the row selected by `key_of`, or null if
+    /// there is none.
     pub(crate) fn joined(
         self,
         key_of: ValueFn,
@@ -63,13 +64,14 @@ impl GlobalRows {
 }
 
 impl StreamsBuilder {
-    /// All partitions of `topic` as rows, kept in the store `name`; a null value deletes the row. A value that cannot be read fails the
-    /// events that look it up.
+    /// Reads all partitions of `topic` into the store `name`. A null value deletes the row. An
+    /// unreadable value fails the events that look it up.
     pub fn global_table<K: Datum, V: Datum>(&self, topic: &str, name: &str) -> GlobalKTable<K, V> {
         self.global_table_with(topic, name, K::format(), V::format())
     }
 
-    /// [`StreamsBuilder::global_table`] of a topic in these formats. Its store has those of `K` and `V`.
+    /// Like [`StreamsBuilder::global_table`], with explicit topic formats. The store uses those of
+    /// `K` and `V`.
     pub fn global_table_with<K: Datum, V: Datum>(
         &self,
         topic: &str,
@@ -83,7 +85,8 @@ impl StreamsBuilder {
 }
 
 impl<K: Datum, V: Datum> KStream<K, V> {
-    /// An event for each event for which `table` has a row of the key that `key_of` returns. Events with a null value are dropped.
+    /// Inner-joins each event with the row of `table` selected by `key_of`. Events with a null
+    /// value are dropped.
     ///
     /// ```
     /// let builder = streams::StreamsBuilder::new();
@@ -101,7 +104,7 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         self.look_up_global(table, key_of, move |key, value, row| Some(f(key, value, row?)))
     }
 
-    /// [`KStream::join_global`] that keeps the events without a row.
+    /// Like [`KStream::join_global`], but keeps unmatched events.
     pub fn left_join_global<G: Datum, W: Datum, R: Datum>(
         &self,
         table: &GlobalKTable<G, W>,

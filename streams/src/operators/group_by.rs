@@ -10,8 +10,9 @@ use crate::{Datum, Format, KGroupedStream, KGroupedTable, KStream, KTable, Serde
 use app_spec::operations::GroupBy;
 use std::sync::Arc;
 
-/// A row's change as changes of its old and of its new group (`KTableRepartitionMap`): the old value is taken out of
-/// its group before the new one is put into its own, or both at once when the group stays. The node has the stores of `versioned`.
+/// Maps a row change to changes of its old and new groups (`KTableRepartitionMap`). The subtraction
+/// precedes the addition, or they are combined if the group is unchanged. The node uses the stores
+/// of `versioned`.
 fn regroup(f: PairFn, versioned: Option<TableView>) -> Supplier {
     supply(move |context, record| {
         if let Some(table) = &versioned
@@ -84,8 +85,8 @@ impl<K: Datum, V: Datum> KStream<K, V> {
 }
 
 impl<K: Datum, V: Datum> KTable<K, V> {
-    /// Groups the rows by a new key (and value), through the repartition topic `<app>-<name>-repartition`; a row that
-    /// changes its group is taken out of the old one.
+    /// Groups the rows by a new key (and value), through the repartition topic
+    /// `<app>-<name>-repartition`; a row that changes its group is taken out of the old one.
     pub fn group_by<L: Datum, W: Datum>(
         &self,
         name: &str,

@@ -1,4 +1,4 @@
-//! `groupByKey`: groups records by the key that they have.
+//! `groupByKey`: groups records by their existing key.
 
 use super::StreamGroups;
 use crate::app::{Flow, Operator, Shape, StepCompiler};
@@ -7,7 +7,7 @@ use app_spec::operations::GroupByKey;
 use std::sync::Arc;
 
 impl<K: Datum, V: Datum> KStream<K, V> {
-    /// Groups by the key that there is; repartitions only if it was changed.
+    /// Groups by the existing key. Repartitions only if the key was changed.
     pub fn group_by_key(&self, name: &str) -> KGroupedStream<K, V> {
         KGroupedStream::at(&self.graph, self.partitioned(name))
     }
@@ -47,7 +47,7 @@ mod tests {
     use crate::operators::testing::refused;
 
     #[test]
-    fn it_needs_a_stream_and_an_aggregation() {
+    fn requires_stream_and_aggregation() {
         let steps = "[{name: g, groupByKey: {}}]";
         refused(
             "rows",

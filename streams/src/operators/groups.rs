@@ -1,4 +1,4 @@
-//! Groups: what `count`, `aggregate` and `reduce` work on.
+//! Grouped inputs of `count`, `aggregate` and `reduce`.
 
 use crate::app::{Flow, Shape};
 use crate::processor::{self, AggregateFn};
@@ -6,23 +6,21 @@ use crate::topology::{GraphBuilder, NodeId, StoreDefinition, Supplier};
 use crate::{Format, Serde, Type, Value};
 use std::fmt::Debug;
 
-/// How the records of a group become one value.
+/// The functions that aggregate a group.
 #[derive(Clone)]
 pub(crate) struct Aggregation {
-    /// What `add` gets for a new group; null for `reduce`.
+    /// The initial aggregate. Null for `reduce`.
     pub init: Value,
     pub add: AggregateFn,
-    /// There if [`Groups::subtracts`].
+    /// Set if [`Groups::subtracts`].
     pub subtract: Option<AggregateFn>,
-    /// There if [`Groups::merges`]. The record's value is the other aggregate.
+    /// Set if [`Groups::merges`]. The record's value is the other aggregate.
     pub merge: Option<AggregateFn>,
-    /// Type of the aggregate.
     pub ty: Type,
 }
 
-/// A kind of groups.
 pub(crate) trait Groups: Debug + Send + Sync {
-    /// For messages, such as `a grouped stream`.
+    /// Returns a description for messages, such as `a grouped stream`.
     fn describe(&self) -> &'static str;
 
     /// Whether members leave their group, as the rows of a table do.
@@ -35,7 +33,6 @@ pub(crate) trait Groups: Debug + Send + Sync {
         false
     }
 
-    /// The windows that the groups are divided into, if any.
     fn windowed(&self) -> Option<super::WindowedGroups> {
         None
     }
@@ -54,7 +51,7 @@ pub(crate) trait Groups: Debug + Send + Sync {
 #[derive(Debug)]
 pub(crate) struct StreamGroups;
 
-/// The rows of a table, by a key of their own.
+/// The rows of a table, grouped by a new key.
 #[derive(Debug)]
 pub(crate) struct TableGroups;
 

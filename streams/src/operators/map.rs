@@ -1,4 +1,4 @@
-//! `map`: a new key and a new value of each record.
+//! `map`: transforms the key and value of each record.
 
 use crate::app::{Flow, Operator, Shape, StepCompiler, expressions};
 use crate::cel::Expression;
@@ -25,7 +25,7 @@ pub(super) fn pair_fn<K: Datum, V: Datum, L: Datum, W: Datum>(
     })
 }
 
-/// Without an expression for it, the value stays.
+/// Keeps the record's value if `value` is `None`.
 pub(super) fn pair_of(key: Expression, value: Option<Expression>) -> PairFn {
     let (key, value) = (expressions::value(key), value.map(expressions::value));
     Arc::new(move |record, origin| {
@@ -35,7 +35,7 @@ pub(super) fn pair_of(key: Expression, value: Option<Expression>) -> PairFn {
 }
 
 impl<K: Datum, V: Datum> KStream<K, V> {
-    /// A new key and a new value of each event.
+    /// Transforms the key and value of each event.
     pub fn map<L: Datum, W: Datum>(
         &self,
         f: impl Fn(K, V) -> (L, W) + Send + Sync + 'static,

@@ -1,4 +1,4 @@
-//! `mapValues`: a new value of each record or row.
+//! `mapValues`: transforms the value of each record or row.
 
 use crate::app::{Flow, Operator, StepCompiler, expressions};
 use crate::processor::{ValueFn, supply, with_value};
@@ -16,7 +16,7 @@ fn map_stream(f: ValueFn) -> Supplier {
     })
 }
 
-/// A deletion stays one.
+/// Preserves tombstones.
 fn map_table(f: ValueFn) -> Supplier {
     supply(move |context, record| {
         let of = |value: &Value| {
@@ -42,7 +42,7 @@ pub(super) fn of_both<K: Datum, V: Datum, W: Datum>(
 }
 
 impl<K: Datum, V: Datum> KStream<K, V> {
-    /// A new value of each event.
+    /// Transforms the value of each event.
     pub fn map_values<W: Datum>(
         &self,
         f: impl Fn(V) -> W + Send + Sync + 'static,
@@ -50,7 +50,7 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         self.with_same_keys("map-values", map_stream(of_value(f)))
     }
 
-    /// As [`KStream::map_values`], with the key to look at.
+    /// Like [`KStream::map_values`], with access to the key.
     pub fn map_values_with_key<W: Datum>(
         &self,
         f: impl Fn(K, V) -> W + Send + Sync + 'static,
@@ -60,13 +60,13 @@ impl<K: Datum, V: Datum> KStream<K, V> {
 }
 
 impl<K: Datum, V: Datum> KTable<K, V> {
-    /// A new value of each row; null deletes the row.
+    /// Transforms the value of each row. A null result deletes the row.
     pub fn map_values<W: Datum>(&self, f: impl Fn(V) -> W + Send + Sync + 'static) -> KTable<K, W> {
         let f = of_value(f);
         self.with_same_keys("map-values", map_table(f.clone()), f)
     }
 
-    /// As [`KTable::map_values`], with the key to look at.
+    /// Like [`KTable::map_values`], with access to the key.
     pub fn map_values_with_key<W: Datum>(
         &self,
         f: impl Fn(K, V) -> W + Send + Sync + 'static,

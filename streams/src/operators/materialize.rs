@@ -1,14 +1,14 @@
-//! Tables in a store of their own, which may be versioned.
+//! Materialized and versioned tables.
 //!
-//! A versioned table keeps the rows that each key has had. A stream that is joined with it finds the row of each event's time. An update
-//! that comes out of order is forwarded, but changes neither joins with other tables nor aggregates; one that is older than the history is
-//! dropped.
+//! A versioned table keeps each key's history, so a stream joins the row as of each event's time.
+//! Out-of-order updates are forwarded, but table joins and aggregates ignore them. Updates older
+//! than the history are dropped.
 
 use crate::topology::{StoreDefinition, StoreKind};
 use crate::{Datum, KStream, KTable, StreamsBuilder};
 use std::time::Duration;
 
-/// What is too long for a timestamp is as long as one can be.
+/// Converts to milliseconds, saturating on overflow.
 pub(crate) fn millis(duration: Duration) -> i64 {
     i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
 }
@@ -19,7 +19,8 @@ fn versioned<K: Datum, V: Datum>(name: &str, history: Duration) -> StoreDefiniti
 }
 
 impl StreamsBuilder {
-    /// [`StreamsBuilder::table`] that keeps the rows which were valid within `history` before its latest timestamp.
+    /// [`StreamsBuilder::table`] that keeps the rows which were valid within `history` before its
+    /// latest timestamp.
     pub fn versioned_table<K: Datum, V: Datum>(
         &self,
         topic: &str,
@@ -40,7 +41,8 @@ impl<K: Datum, V: Datum> KStream<K, V> {
 }
 
 impl<K: Datum, V: Datum> KTable<K, V> {
-    /// Keeps the rows in the store `name`, so that a lookup does not compute them again. The result is not versioned.
+    /// Keeps the rows in the store `name`, so that a lookup does not compute them again. The result
+    /// is not versioned.
     pub fn materialize(&self, name: &str) -> KTable<K, V> {
         let store = StoreDefinition::key_value(name, K::format(), V::format());
         KTable::stored(&self.graph, self.graph.lock().keep_table_in(store, self.node), name)

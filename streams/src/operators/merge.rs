@@ -6,7 +6,8 @@ use crate::{Datum, KStream};
 use app_spec::operations::Merge;
 
 impl<K: Datum, V: Datum> KStream<K, V> {
-    /// The events of this stream and of `other`, which must be of the same builder. Those of each keep their order.
+    /// Merges this stream with `other`, which must come from the same builder. Preserves the order
+    /// within each stream.
     pub fn merge(&self, other: &KStream<K, V>) -> KStream<K, V> {
         let mut graph = self.graph.lock();
         let (name, types) = (graph.generated_name("merge"), graph.types_of(self.node));
@@ -62,7 +63,7 @@ tests:
                 );
                 return step.refuse(&field, message);
             };
-            // Equal keys of different types or formats have other bytes, and so are in other partitions.
+            // Equal keys of different types or formats serialize, and thus partition, differently.
             key_changed |= other_changed || other.key != flow.key;
             key_changed |= step.partition_key(&other) != step.partition_key(&flow);
             types = both;
@@ -85,7 +86,7 @@ mod tests {
     use crate::{StreamsBuilder, TestDriver};
 
     #[test]
-    fn it_is_repartitioned_if_any_of_its_streams_has_new_keys() {
+    fn repartitions_if_any_input_changed_keys() {
         let builder = StreamsBuilder::new();
         let swapped = builder.stream::<String, String>("other").map(|k, v| (v, k));
         let merged = builder.stream::<String, String>("in").merge(&swapped);
@@ -97,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn it_needs_streams_of_its_own_types() {
+    fn requires_streams_of_matching_types() {
         refused("events", "[{name: m, merge: {with: [rows]}}]", "merge.with[0]: `rows` is a table");
         refused("events", "[{name: m, merge: {with: [order]}}]", "did you mean `orders`?");
         let steps = "[{name: s, toStream: {}}, {name: m, merge: {with: [events]}}]";

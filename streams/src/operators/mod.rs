@@ -1,22 +1,26 @@
 //! The operators of the DSL, one file each.
 //!
-//! # How an operator is added
+//! # Adding an operator
 //!
-//! 1. `spec/src/operations/<name>.rs`: a struct with its fields in YAML. Its documentation is what `kubectl explain` and the
-//!    reference page show. Add it to the list in `spec/src/operations/mod.rs`.
-//! 2. `<name>.rs` in this folder, with
+//! 1. `spec/src/operations/<name>.rs`: a struct with its fields in YAML. Its documentation is what
+//!    `kubectl explain` and the reference page show. Add it to the list in
+//!    `spec/src/operations/mod.rs`.
+//! 2. `<name>.rs` in this directory, with
 //!    * its [`crate::Processor`] (for one without state, a closure given to `processor::supply`);
 //!    * its methods of the Rust DSL, in an `impl KStream` block or the like;
-//!    * `impl Operator for <the struct>` ([`crate::app::Operator`]): `EXAMPLE`, a small app with a test, and `compile`. That gets
-//!      the [`crate::app::Flow`] before the step and returns the one behind it. [`crate::app::StepCompiler`] compiles expressions,
-//!      finds other sources, tables and pipelines by name, and reports mistakes;
+//!    * `impl Operator for <the struct>` ([`crate::app::Operator`]): `EXAMPLE`, a small app with a
+//!      test, and `compile`, which maps the input [`crate::app::Flow`] to the output.
+//!      [`crate::app::StepCompiler`] compiles expressions, resolves sources, tables and pipelines
+//!      by name, and reports errors;
 //!    * its tests, with the helpers of `testing`.
 //! 3. `cargo xtask generate`, for the custom resource's definition and the reference page.
 //!
-//! The crate does not compile while an operation of the list has no `Operator`, and a test runs every `EXAMPLE`.
+//! Every listed operation needs an `Operator` for the crate to compile, and a test runs every
+//! `EXAMPLE`.
 //!
-//! Further variables of CEL, such as `left`, are declared by `Scope::with_variable` and given to `Expression::eval_with`. A new kind
-//! of groups, such as windows, implements [`Groups`]; `count`, `aggregate` and `reduce` then work on it as they are.
+//! Declare additional CEL variables, such as `left`, with `Scope::with_variable` and pass them to
+//! `Expression::eval_with`. A new kind of grouping only needs to implement [`Groups`] to support
+//! `count`, `aggregate` and `reduce`.
 
 mod aggregate;
 mod cogroup;

@@ -1,4 +1,4 @@
-//! `to` and `repartition` with a partitioner of one's own (Kafka's `StreamPartitioner`), in Rust.
+//! `to` and `repartition` with a custom Rust partitioner (Kafka's `StreamPartitioner`).
 
 use crate::topology::ChoosePartitions;
 use crate::{Datum, Format, KStream};
@@ -6,8 +6,9 @@ use std::num::NonZeroU16;
 use std::sync::Arc;
 
 impl<K: Datum, V: Datum> KStream<K, V> {
-    /// [`KStream::to`] the partitions that `choose` returns for a key, a value and the topic's number of partitions. With `None` the
-    /// record goes where it would without a partitioner, and with an empty list it is dropped. It fails if a partition does not exist.
+    /// Like [`KStream::to`], but `choose` selects the partitions from the key, value and partition
+    /// count. `None` uses the default partitioner, and an empty list drops the record. A
+    /// nonexistent partition fails the record.
     ///
     /// ```
     /// let builder = streams::StreamsBuilder::new();
@@ -24,7 +25,7 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         self.partition_last_sink(choose);
     }
 
-    /// [`KStream::to_partitioned`] in these formats.
+    /// Like [`KStream::to_partitioned`], with explicit formats.
     pub fn to_partitioned_with(
         &self,
         topic: &str,
@@ -36,10 +37,12 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         self.partition_last_sink(choose);
     }
 
-    /// [`KStream::repartition`] with partitions chosen as in [`KStream::to_partitioned`]. Later steps take the result to be partitioned
-    /// by key, and what is joined with it must be partitioned in the same way.
+    /// Like [`KStream::repartition`], with partitions chosen as in [`KStream::to_partitioned`].
+    /// Later steps treat the result as partitioned by key, so join inputs must be partitioned the
+    /// same way.
     ///
-    /// The app uses transactions unless it chooses `at_least_once`, under which later steps may get a record twice after a crash.
+    /// The app uses transactions unless it chooses `at_least_once`, under which later steps may get
+    /// a record twice after a crash.
     pub fn repartition_by(
         &self,
         name: &str,
@@ -68,7 +71,7 @@ mod tests {
     use crate::{StreamsBuilder, TestDriver};
 
     #[test]
-    fn a_partitioner_of_a_repartition_topic_need_not_choose_the_same_after_a_crash() {
+    fn repartition_partitioner_may_be_nondeterministic() {
         let builder = StreamsBuilder::new();
         builder
             .stream::<String, String>("in")

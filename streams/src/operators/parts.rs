@@ -1,4 +1,5 @@
-//! How a record that waits in a store is written: some values, and then its headers' names and values, each after its length (-1 for null).
+//! Encoding of buffered records: values, then header names and values, each length-prefixed (-1 for
+//! null).
 
 use crate::record::Headers;
 use bytes::{Buf, BufMut, Bytes, BytesMut};

@@ -1,4 +1,4 @@
-//! `peek`: looks at every record on its way.
+//! `peek`: inspects each record and forwards it unchanged.
 
 use crate::app::{Flow, Operator, StepCompiler, expressions};
 use crate::processor::supply;
@@ -6,7 +6,7 @@ use crate::{Datum, KStream};
 use app_spec::operations::Peek;
 
 impl<K: Datum, V: Datum> KStream<K, V> {
-    /// Looks at every record on its way. After a crash, `look` may see a record again.
+    /// Calls `look` for each record and forwards it. Calls may repeat after a crash.
     pub fn peek(&self, look: impl Fn(&K, &V) + Send + Sync + 'static) -> KStream<K, V> {
         let supplier = supply(move |context, record| {
             look(&K::from_value(&record.key)?, &V::from_value(&record.value)?);
@@ -37,7 +37,7 @@ tests:
     }
 }
 
-/// Logs the expression `message` for each record. A value is shown as a literal, so that no record can begin a line of the log.
+/// Logs the expression `message` for each record, formatted as a literal to prevent log injection.
 pub(super) fn log(step: &mut StepCompiler<'_, '_>, flow: Flow, message: &str) -> Option<Flow> {
     step.stream(&flow)?;
     let message = expressions::value(step.expression(message, "message", &flow.scope())?);

@@ -1,11 +1,11 @@
-//! `process` and `process_values`: a processor of one's own, in Rust.
+//! `process` and `process_values`: custom Rust processors.
 
 use crate::record::Record;
 use crate::topology::Supplier;
 use crate::{Context, Datum, KStream, ProcessError, Processor, Timer};
 use std::sync::Arc;
 
-/// Fails a record for which the processor within forwards another key.
+/// Fails a record if the inner processor changes its key.
 struct FixedKey(Box<dyn Processor>);
 
 impl Processor for FixedKey {
@@ -39,7 +39,8 @@ impl Processor for FixedKey {
 }
 
 impl<K: Datum, V: Datum> KStream<K, V> {
-    /// A processor of one's own, called `name`, that uses `stores` (added with [`crate::StreamsBuilder::add_store`]).
+    /// Adds a custom processor `name` that uses `stores` (see
+    /// [`crate::StreamsBuilder::add_store`]).
     pub fn process<L: Datum, W: Datum>(
         &self,
         name: &str,
@@ -51,8 +52,8 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         KStream::at(&self.graph, node, true)
     }
 
-    /// As [`KStream::process`], for a processor that keeps each record's key, so that no repartitioning follows from it. A record whose
-    /// key it changes fails. From a timer it must forward only keys that its task has read.
+    /// Like [`KStream::process`], but preserves keys and so avoids repartitioning. Changing a key
+    /// fails the record. Timers must forward only keys that the task has read.
     pub fn process_values<W: Datum>(
         &self,
         name: &str,
@@ -101,7 +102,7 @@ mod tests {
         assert_eq!(closes.load(Ordering::Relaxed), 2);
     }
 
-    /// What `KTable.transformValues` does in Kafka, with a store for its result.
+    /// Equivalent to Kafka's materialized `KTable.transformValues`.
     #[test]
     fn the_rows_of_a_table_are_transformed_with_a_store() {
         let with_previous = supply(|context, record| {
@@ -122,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn a_processor_of_values_needs_no_repartitioning_and_may_not_change_keys() {
+    fn process_values_skips_repartitioning_and_rejects_key_changes() {
         let swap = supply(|context, record| {
             context.forward(Record { key: record.value.clone(), ..record });
             Ok(())

@@ -8,7 +8,7 @@ use crate::{Datum, KGroupedStream, KGroupedTable, KTable, Type, Value};
 use app_spec::operations::Reduce;
 use std::sync::Arc;
 
-/// A group begins with its first value, and two groups are merged as a value is added.
+/// The first value is the initial aggregate, and merging uses the same function as adding.
 fn reduction(next: AggregateFn, subtract: Option<AggregateFn>, ty: Type) -> Aggregation {
     let add: AggregateFn = Arc::new(move |record, so_far, origin| {
         if so_far.is_null() { Ok(record.value.clone()) } else { next(record, so_far, origin) }
@@ -23,15 +23,15 @@ fn reducer<V: Datum>(f: impl Fn(V, V) -> V + Send + Sync + 'static) -> Aggregate
 }
 
 impl Aggregation {
-    /// `add` takes the value so far and the record's.
+    /// `add` takes the aggregate and the record's value.
     pub(crate) fn reduce<V: Datum>(add: impl Fn(V, V) -> V + Send + Sync + 'static) -> Aggregation {
         reduction(reducer(add), None, V::SERDE.type_of())
     }
 }
 
 impl<K: Datum, V: Datum> KGroupedStream<K, V> {
-    /// Combines the values of each key, in the store `name`. `add` takes the value so far and the event's; a key begins with its
-    /// first value.
+    /// Combines the values of each key in the store `name`. `add` takes the aggregate and the
+    /// event's value. The first value is the initial aggregate.
     pub fn reduce(
         &self,
         name: &str,
@@ -42,8 +42,8 @@ impl<K: Datum, V: Datum> KGroupedStream<K, V> {
 }
 
 impl<K: Datum, V: Datum> KGroupedTable<K, V> {
-    /// Combines the rows of each group, in the store `name`. Both functions take the value so far and the row: `subtract` takes an
-    /// old row out, `add` puts a new one in.
+    /// Combines the rows of each group in the store `name`. Both functions take the aggregate and a
+    /// row: `subtract` removes the old row, and `add` adds the new one.
     pub fn reduce(
         &self,
         name: &str,

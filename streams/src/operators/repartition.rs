@@ -6,7 +6,7 @@ use crate::{Datum, KStream};
 use app_spec::operations::Repartition;
 use std::num::NonZeroU16;
 
-/// Gives the repartition topic that `source` reads a number of partitions, if one was chosen.
+/// Sets the partition count of the repartition topic that `source` reads, if specified.
 fn with_partitions(
     graph: &mut GraphBuilder,
     source: NodeId,
@@ -19,8 +19,8 @@ fn with_partitions(
 }
 
 impl<K: Datum, V: Datum> KStream<K, V> {
-    /// Sends the events through the topic `<app>-<name>-repartition`, so that those with one key meet in one task. Events without a key
-    /// are dropped. The topic has `partitions`, which cannot be changed later, or else as many as the stream has.
+    /// Repartitions by key through the topic `<app>-<name>-repartition`, dropping events without a
+    /// key. `partitions` defaults to the stream's count and cannot be changed later.
     pub fn repartition(&self, name: &str, partitions: Option<NonZeroU16>) -> KStream<K, V> {
         let mut graph = self.graph.lock();
         let source = graph.repartition_stream_with(name, self.node, K::format());
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_have_the_format_that_they_have_in_other_topics() {
+    fn keys_keep_their_topic_format() {
         let builder = StreamsBuilder::new();
         let stream = builder.stream::<String, String>("in").select_key(|key, _| Early(key));
         stream.repartition("r", None).to("out");
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn it_drops_null_keys_and_spares_the_next_step_a_topic() {
+    fn drops_null_keys_and_avoids_further_repartition() {
         let builder = StreamsBuilder::new();
         let stream =
             builder.stream::<Option<String>, Option<String>>("in").select_key(|key, _| key);
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_has_partitions() {
+    fn rejects_zero_partitions() {
         let steps = "[{name: r, repartition: {partitions: 0}}]";
         refused("events", steps, "repartition.partitions: it must be between 1 and");
     }

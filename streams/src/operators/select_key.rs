@@ -1,4 +1,4 @@
-//! `selectKey`: a new key of each record.
+//! `selectKey`: sets a new key for each record.
 
 use super::map_values::of_both;
 use crate::app::{Flow, Operator, Shape, StepCompiler, expressions};
@@ -16,7 +16,7 @@ pub(super) fn select_key(f: ValueFn) -> Supplier {
 }
 
 impl<K: Datum, V: Datum> KStream<K, V> {
-    /// A new key of each event.
+    /// Sets a new key for each event.
     pub fn select_key<L: Datum>(
         &self,
         f: impl Fn(K, V) -> L + Send + Sync + 'static,
@@ -54,7 +54,7 @@ mod tests {
     use crate::operators::testing::refused;
 
     #[test]
-    fn it_needs_a_stream() {
+    fn requires_stream() {
         let message =
             "selectKey needs a stream, and this is a table: put a step {toStream: {}} before it";
         refused("rows", "[{name: s, selectKey: {key: value}}]", message);

@@ -1,4 +1,4 @@
-//! `split`: gives each record to the first branch whose condition holds.
+//! `split`: routes each record to the first matching branch.
 
 use super::filter::predicate;
 use crate::app::{Ending, Flow, Operator, StepCompiler};
@@ -28,7 +28,7 @@ fn always() -> Predicate {
     Arc::new(|_, _| Ok(true))
 }
 
-/// A stream that is being split. Events of no branch are dropped.
+/// A stream that is being split. Unmatched events are dropped.
 pub struct BranchedKStream<K, V> {
     split: KStream<K, V>,
     branches: Arc<Mutex<Vec<Branch>>>,
@@ -41,23 +41,23 @@ impl<K, V> fmt::Debug for BranchedKStream<K, V> {
 }
 
 impl<K: Datum, V: Datum> KStream<K, V> {
-    /// Splits the stream: each event goes to the first branch that takes it.
+    /// Splits the stream. Each event goes to the first matching branch.
     pub fn split(&self) -> BranchedKStream<K, V> {
         let branches = Arc::new(Mutex::new(Vec::new()));
         let all = branches.clone();
-        // Processors are made once the topology is built, when all branches are there.
+        // Processors are created after the topology is built, when all branches are known.
         let supplier: Supplier = Arc::new(move || split(all.lock().clone())());
         BranchedKStream { split: self.with_same_keys("split", supplier), branches }
     }
 }
 
 impl<K: Datum, V: Datum> BranchedKStream<K, V> {
-    /// The events for which `holds` is true, and that no earlier branch has taken.
+    /// Adds a branch for events that satisfy `holds` and match no earlier branch.
     pub fn branch(&self, holds: impl Fn(&K, &V) -> bool + Send + Sync + 'static) -> KStream<K, V> {
         self.add(predicate(holds))
     }
 
-    /// The events that no branch has taken.
+    /// Returns the events that match no branch.
     pub fn default_branch(self) -> KStream<K, V> {
         self.add(always())
     }
@@ -127,7 +127,7 @@ mod tests {
     use crate::{StreamsBuilder, TestDriver};
 
     #[test]
-    fn an_event_goes_to_the_first_branch_that_takes_it() {
+    fn routes_event_to_first_matching_branch() {
         for with_default in [true, false] {
             let builder = StreamsBuilder::new();
             let split = builder.stream::<String, String>("in").split();
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pipeline_may_end_with_it() {
+    fn may_end_a_pipeline() {
         passes("
 sources: [{name: in, topic: in}]
 pipelines:
@@ -158,7 +158,7 @@ tests: [{name: t, input: [{from: in, value: ab}, {from: in, value: a}], expect: 
     }
 
     #[test]
-    fn a_branch_has_a_name_of_its_own() {
+    fn branch_names_must_be_unique() {
         let steps = "[{name: s, split: {branches: [{name: rows, where: 'true'}]}}]";
         refused(
             "events",

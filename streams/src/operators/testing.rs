@@ -16,8 +16,8 @@ pub(crate) fn passes(yaml: &str) {
     assert!(report.passed() && !report.tests.is_empty(), "{yaml}\n{report}");
 }
 
-/// Asserts that one mistake is found in `steps`, a list in YAML, and that its report contains `message`. They read `from`: `events`, a
-/// stream of strings, `orders`, one of JSON, or `rows`, a table of longs.
+/// Asserts that the YAML list `steps` has exactly one error, which contains `message`. `from` is
+/// `events` (string stream), `orders` (JSON stream) or `rows` (table of longs).
 #[track_caller]
 pub(crate) fn refused(from: &str, steps: &str, message: &str) {
     let yaml = format!(
@@ -30,8 +30,9 @@ pipelines: [{{name: p, from: {from}, steps: {steps}, to: {{topic: out}}}}]"
     assert!(matches!(&found[..], [only] if only.to_string().contains(message)), "{found:?}");
 }
 
-/// Runs a topology whose topics all have strings as keys and values. Records are written `key=value@timestamp`, where `-` is null;
-/// those of `input` begin with `topic:` unless they go to `in`. Returns what was written to `out`. No record may fail.
+/// Runs a topology whose topics all have strings as keys and values. Records are written
+/// `key=value@timestamp`, where `-` is null; those of `input` begin with `topic:` unless they go to
+/// `in`. Returns what was written to `out`. No record may fail.
 #[track_caller]
 pub(crate) fn run(builder: StreamsBuilder, input: &[&str]) -> Vec<String> {
     let mut driver = TestDriver::new(builder.build().unwrap()).unwrap();

@@ -1,23 +1,23 @@
-//! A store in the order of time, for what waits until it is due. It may be larger than memory.
+//! A time-ordered queue backed by a store. It may be larger than memory.
 
 use crate::topology::{GraphBuilder, StoreDefinition};
 use crate::{Context, ProcessError, Rows, Serde, Value};
 use bytes::{Buf, Bytes};
 
-/// Most bytes of rows that leave a queue for one record, since they are all in memory then. Further rows that are due leave with the
-/// next records.
+/// Maximum bytes dequeued into memory per record. Later records release the remaining due rows.
 pub(super) const MAX_TAKEN_BYTES: usize = 64 * 1024 * 1024;
-/// What a row is counted as beside its bytes: about the memory of the record that it becomes.
+/// Approximate memory overhead of a dequeued row.
 pub(super) const ROW_OVERHEAD_BYTES: usize = 256;
 
 /// Rows by time, then by id.
 pub(super) struct TimeQueue {
-    /// Among the node's stores.
+    /// Index into the node's stores.
     store: usize,
-    /// No row but `late` has a lower key; `None` if there is no other row. It spares reading the store until something is due, and reading past the
-    /// rows that were removed. No result depends on it, so it begins anew with each task.
+    /// Lower bound on all keys except `late`, or `None` if there are none. Avoids reading the store
+    /// before a row is due, and scanning tombstones. Only an optimization, so it is not persisted.
     first: Option<Bytes>,
-    /// The key of a row that was put before `first`. It is read alone: between the two may be all the rows that were removed since its time.
+    /// Key of a row inserted before `first`. It is read directly, to skip the tombstones between
+    /// the two.
     late: Option<Bytes>,
 }
 
@@ -28,7 +28,7 @@ pub(super) struct Queued {
     pub timestamp_ms: i64,
 }
 
-/// Times before 1970 are as due as 1970.
+/// Clamps negative times to 0.
 fn row_key((time_ms, id): (i64, &[u8])) -> Bytes {
     [&time_ms.max(0).to_be_bytes(), id].concat().into()
 }
@@ -106,10 +106,11 @@ impl TimeQueue {
     }
 }
 
-/// Takes rows from the front of a queue. They stay in the store until [`Front::remove`], so a step that fails before loses none.
+/// Takes rows from the front of a queue. They stay in the store until [`Front::remove`], so a step
+/// that fails before loses none.
 pub(super) struct Front<'a> {
     queue: &'a mut TimeQueue,
-    /// [`TimeQueue::first`] and [`TimeQueue::late`] of the rows that are not taken.
+    /// [`TimeQueue::first`] and [`TimeQueue::late`] for the remaining rows.
     next: Option<Bytes>,
     late: Option<Bytes>,
     rows: Option<Rows>,
@@ -150,7 +151,7 @@ impl Front<'_> {
         Queued { time_ms, id, value, timestamp_ms }
     }
 
-    /// Whether as much was taken as one record may take.
+    /// Returns whether the per-record limit has been reached.
     pub(super) fn is_exhausted(&self) -> bool {
         self.bytes >= MAX_TAKEN_BYTES
     }

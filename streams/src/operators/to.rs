@@ -40,20 +40,22 @@ pub(crate) fn write_routed(
 }
 
 impl<K: Datum, V: Datum> KStream<K, V> {
-    /// Writes every record to `topic`, with the serdes of `K` and `V`. Windowed keys are written as Kafka does for their windows.
+    /// Writes every record to `topic`, with the serdes of `K` and `V`. Windowed keys are written as
+    /// Kafka does for their windows.
     pub fn to(&self, topic: &str) {
         let key = self.graph.lock().key_format::<K>(self.node);
         self.to_with(topic, key, V::format());
     }
 
-    /// [`KStream::to`] in these formats.
+    /// Like [`KStream::to`], with explicit formats.
     pub fn to_with(&self, topic: &str, key: Format, value: Format) {
         let mut graph = self.graph.lock();
         let name = graph.generated_name("sink");
         graph.write_topic(&name, self.node, topic, key, value);
     }
 
-    /// Writes each record to the topic that `choose` names. A record fails unless that is one of `topics`, which must all exist.
+    /// Writes each record to the topic that `choose` names. A record fails unless that is one of
+    /// `topics`, which must all exist.
     pub fn to_one_of(
         &self,
         topics: &[&str],
@@ -89,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_declared_route_has_a_topic_for_null() {
+    fn null_route_uses_default_topic() {
         let report = test_app(&spec(
             "
 sources: [{name: in, topic: in}]
@@ -102,7 +104,7 @@ tests:
         assert!(report.passed() && report.tests[0].notes.len() == 1, "{report}");
     }
 
-    /// Numbers as their digits.
+    /// Encodes numbers as decimal text.
     #[derive(Debug)]
     struct Decimal;
 

@@ -17,13 +17,13 @@ fn to_stream() -> Supplier {
 }
 
 impl<K: Datum, V: Datum> KTable<K, V> {
-    /// The changes as events; a deletion has a null value.
+    /// Returns the stream of changes. A deletion has a null value.
     pub fn to_stream(&self) -> KStream<K, V> {
         let node = self.graph.lock().stateless::<K, V>("to-stream", self.node, to_stream());
         KStream::at(&self.graph, node, false)
     }
 
-    /// As [`KTable::to_stream`], with a new key of each event. `f` gets no value for a deletion.
+    /// Like [`KTable::to_stream`], with a new key for each event. `f` gets no value for a deletion.
     pub fn to_stream_with_key<L: Datum>(
         &self,
         f: impl Fn(K, Option<V>) -> L + Send + Sync + 'static,
@@ -102,7 +102,7 @@ pipelines: [{name: p, from: in, steps: [{name: s, toStream: {key: key + '!'}}], 
     }
 
     #[test]
-    fn it_needs_a_table() {
+    fn requires_table() {
         let message = "toStream makes a stream of a table, and this is a stream: remove the step";
         refused("events", "[{name: t, toStream: {}}]", message);
     }

@@ -5,7 +5,7 @@ use crate::{Datum, KStream, KTable, Serde};
 use app_spec::operations::ToTable;
 
 impl<K: Datum, V: Datum> KStream<K, V> {
-    /// The latest value of each key, kept in the store `name`; a null value deletes.
+    /// Converts the stream to a table in the store `name`. A null value deletes the row.
     pub fn to_table(&self, name: &str) -> KTable<K, V> {
         let node = self.partitioned(name);
         let node = self.graph.lock().keep_table(name, node, (K::format(), V::format()));

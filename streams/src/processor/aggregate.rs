@@ -30,7 +30,8 @@ impl Processor for StreamAggregate {
     }
 }
 
-/// Aggregates a table's rows by group: the old row is subtracted, the new one added (`KTableAggregate`).
+/// Aggregates a table's rows by group: the old row is subtracted, the new one added
+/// (`KTableAggregate`).
 pub(crate) fn table_aggregate(
     init: Value,
     add: AggregateFn,
@@ -75,7 +76,7 @@ impl Processor for TableAggregate {
     }
 }
 
-/// Stores the new aggregate and forwards it; its timestamp is the latest of all that went into it.
+/// Stores and forwards the new aggregate, with the maximum timestamp of its inputs.
 fn store(
     context: &mut Context<'_>,
     record: Record,

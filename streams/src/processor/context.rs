@@ -1,4 +1,4 @@
-//! What a processor may do beside computing: forward records, use its stores, and set timers.
+//! The processor context: forwarding, store access and timers.
 
 use super::{
     Forwarded, KeyValueStore, ProcessError, SessionStore, StepFailure, VersionedStore, WindowStore,
@@ -24,20 +24,20 @@ pub struct Context<'a> {
     pub(crate) origin: &'a Origin,
     pub(crate) dropped: &'a mut u64,
     pub(crate) failures: &'a mut Vec<StepFailure>,
-    /// What the record's results have taken before this call. A processor whose results grow with its store counts them here as it
-    /// forwards them.
+    /// Result budget used before this call. A processor whose output grows with its store charges
+    /// it while forwarding.
     pub(crate) room: Room,
     pub(crate) is_unfinished: &'a mut bool,
 }
 
 impl Context<'_> {
-    /// Hands `record` to every child of the node, after the processor returns and in the order of the calls.
+    /// Forwards `record` to every child node, in call order, after the processor returns.
     #[inline]
     pub fn forward(&mut self, record: Record) {
         self.out.push(Forwarded::new(record));
     }
 
-    /// [`Context::forward`] to the child called `child` alone.
+    /// Like [`Context::forward`], but only to the named `child`.
     pub fn forward_to(&mut self, child: &str, record: Record) -> Result<(), ProcessError> {
         let Some(position) = self.children.iter().position(|name| name.as_str() == child) else {
             return Err(ProcessError::Record(format!("`{}` has no child `{child}`", self.name)));
@@ -46,33 +46,35 @@ impl Context<'_> {
         Ok(())
     }
 
-    /// The name of the processor's node.
+    /// Returns the name of the processor's node.
     pub fn name(&self) -> &str {
         self.name
     }
 
-    /// Where the record that is being processed was read. Without a record, the topic is empty and the numbers are -1.
+    /// Returns the origin of the current record. Without a record, the topic is empty and the
+    /// numbers are -1.
     pub fn origin(&self) -> &Origin {
         self.origin
     }
 
-    /// Counts a record that is left out because it cannot take part (no key, or too late): not an error.
+    /// Counts a record dropped for being late or having no key. This is not an error.
     pub fn drop_record(&mut self) {
         *self.dropped += 1;
     }
 
-    /// The highest timestamp that the task has read, the present record's included.
+    /// Returns the highest timestamp that the task has read, including the current record.
     pub fn stream_time_ms(&self) -> Option<i64> {
         self.stores.variables.get(Variable::STREAM_TIME)
     }
 
-    /// The wall clock, as the task was last given it.
+    /// Returns the task's cached wall-clock time.
     pub fn wall_clock_ms(&self) -> i64 {
         self.timers.wall_clock_ms
     }
 
-    /// Has [`super::Processor::on_timer`] called every `interval_ms`. On stream time, that is after the task's first record, and then
-    /// whenever a multiple of the interval is reached; on the wall clock, one interval from now. Missed times are skipped.
+    /// Schedules [`super::Processor::on_timer`] every `interval_ms`. A stream-time timer fires
+    /// after the task's first record, then at each multiple of the interval. A wall-clock timer
+    /// first fires one interval from now. Missed firings are skipped.
     pub fn schedule(&mut self, clock: Clock, interval_ms: i64) -> Result<Timer, ProcessError> {
         let start_ms = if clock == Clock::WallClock { self.wall_clock_ms() } else { 0 };
         self.schedule_from(clock, start_ms, interval_ms)
@@ -101,18 +103,18 @@ impl Context<'_> {
         self.timers.cancel(timer);
     }
 
-    /// The task's variable of this name, which all its processors share. Like a store's name, the name identifies state. Variables
-    /// survive a crash only in a task that has a store.
+    /// Returns the named variable, shared by all of the task's processors. Like a store name, the
+    /// name identifies state. Variables survive a crash only if the task has a store.
     pub fn variable(&mut self, name: &str) -> Variable {
         self.stores.variables.named(name)
     }
 
-    /// A variable of this node alone.
+    /// Returns a variable private to this node.
     pub(crate) fn own_variable(&mut self, name: &str) -> Variable {
         self.variable(&format!("{}/{name}", self.name))
     }
 
-    /// `None` until it is set.
+    /// Returns the variable's value, or `None` if it is unset.
     pub fn load(&self, variable: Variable) -> Option<i64> {
         self.stores.variables.get(variable)
     }
@@ -121,36 +123,36 @@ impl Context<'_> {
         self.stores.variables.set(variable, value);
     }
 
-    /// Raises the variable to `value` unless it is higher, and returns what it is then.
+    /// Sets the variable to the maximum of itself and `value`, and returns the result.
     pub fn raise(&mut self, variable: Variable, value: i64) -> i64 {
         self.stores.variables.raise(variable, value)
     }
 
-    /// The `store`th of the node's stores, if it is a key-value store.
+    /// Returns the node's store at index `store`, which must be a key-value store.
     pub fn key_value_store(&mut self, store: usize) -> Result<KeyValueStore<'_>, ProcessError> {
         let store = self.store(store)?;
         KeyValueStore::new(self.stores, store)
     }
 
-    /// The `store`th of the node's stores, if it is a window store.
+    /// Returns the node's store at index `store`, which must be a window store.
     pub fn window_store(&mut self, store: usize) -> Result<WindowStore<'_>, ProcessError> {
         let store = self.store(store)?;
         WindowStore::new(self.stores, store)
     }
 
-    /// The `store`th of the node's stores, if it is a session store.
+    /// Returns the node's store at index `store`, which must be a session store.
     pub fn session_store(&mut self, store: usize) -> Result<SessionStore<'_>, ProcessError> {
         let store = self.store(store)?;
         SessionStore::new(self.stores, store)
     }
 
-    /// The `store`th of the node's stores, if it is a versioned store.
+    /// Returns the node's store at index `store`, which must be a versioned store.
     pub fn versioned_store(&mut self, store: usize) -> Result<VersionedStore<'_>, ProcessError> {
         let store = self.store(store)?;
         VersionedStore::new(self.stores, store)
     }
 
-    /// The value and timestamp (ms) of `key` in the `store`th of the node's stores.
+    /// Returns the value and timestamp (ms) of `key` in the node's store at index `store`.
     pub fn get(&mut self, store: usize, key: &Value) -> Result<Option<(Value, i64)>, ProcessError> {
         self.key_value_store(store)?.get(key)
     }
@@ -174,7 +176,7 @@ impl Context<'_> {
         self.stores.definition(self.store(store)?)
     }
 
-    /// The `store`th of the node's stores, as an index into the task's.
+    /// Maps a node's store index to the task's.
     pub(crate) fn store(&self, store: usize) -> Result<usize, ProcessError> {
         self.connected.get(store).copied().ok_or_else(|| {
             ProcessError::Record(format!("the processor has no store number {store}"))

@@ -1,4 +1,4 @@
-//! Processors: what a node of the topology does with a record.
+//! Processors, which implement the nodes of a topology.
 
 mod aggregate;
 mod context;
@@ -25,12 +25,12 @@ use std::sync::Arc;
 
 /// A step of a task. One instance serves one task, on one thread.
 pub trait Processor: Send {
-    /// Called once the task's state is restored, before the first record: the place to set timers.
+    /// Called after state restoration and before the first record. Schedule timers here.
     fn init(&mut self, _context: &mut Context<'_>) -> Result<(), ProcessError> {
         Ok(())
     }
 
-    /// Handles one record, and hands on what becomes of it with [`Context::forward`].
+    /// Processes one record and emits results with [`Context::forward`].
     fn process(&mut self, context: &mut Context<'_>, record: Record) -> Result<(), ProcessError>;
 
     /// Called when a timer of [`Context::schedule`] is due; `now_ms` is the time of its clock.
@@ -43,24 +43,26 @@ pub trait Processor: Send {
         Ok(())
     }
 
-    /// Called when a task whose `init` was called ends: its partitions have moved, its session has failed, or the worker stops. It is the
-    /// place to release what the processor holds. Stores can no longer be used, and a process that is killed does not call it.
+    /// Releases resources when an initialized task ends because its partitions moved, its session
+    /// failed or the worker is stopping. Stores are no longer available. Not called if the process
+    /// is killed.
     fn close(&mut self) {}
 
-    /// Forwards the next piece of a record's results. Only the crate's own processors can ask for this call.
+    /// Forwards the next chunk of a record's results. Only built-in processors can request this
+    /// call.
     #[doc(hidden)]
     fn resume(&mut self, _context: &mut Context<'_>) -> Result<(), ProcessError> {
         Ok(())
     }
 }
 
-/// Why a record was not processed.
+/// An error processing a record.
 #[derive(Debug, thiserror::Error)]
 pub enum ProcessError {
-    /// The record is at fault: it goes to the error handler, and the next one is processed.
+    /// The record is invalid. It goes to the error handler, and processing continues.
     #[error("{0}")]
     Record(String),
-    /// The state store failed: the task cannot go on.
+    /// The state store failed. The task cannot continue.
     #[error(transparent)]
     Store(#[from] StoreError),
 }
@@ -83,16 +85,15 @@ impl From<crate::cel::EvalError> for ProcessError {
     }
 }
 
-/// A value computed of a record.
+/// Computes a value from a record.
 pub(crate) type ValueFn =
     Arc<dyn Fn(&Record, &Origin) -> Result<Value, ProcessError> + Send + Sync>;
-/// A condition on a record.
 pub(crate) type Predicate =
     Arc<dyn Fn(&Record, &Origin) -> Result<bool, ProcessError> + Send + Sync>;
-/// Several values of one.
+/// Computes several values from a record.
 pub(crate) type ValuesFn =
     Arc<dyn Fn(&Record, &Origin) -> Result<Vec<Value>, ProcessError> + Send + Sync>;
-/// The next aggregate of a record and the aggregate so far.
+/// Computes the next aggregate from a record and the current aggregate.
 pub(crate) type AggregateFn =
     Arc<dyn Fn(&Record, &Value, &Origin) -> Result<Value, ProcessError> + Send + Sync>;
 

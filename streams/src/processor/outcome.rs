@@ -1,4 +1,4 @@
-//! What a processor reports beside its results: failures that do not end its call, and reasons to stop the app.
+//! Non-fatal failures and stop requests reported by processors.
 
 use super::{Context, ProcessError};
 use crate::record::{Headers, Record};
@@ -6,16 +6,17 @@ use crate::{Value, Window};
 use bytes::Bytes;
 use protocol::Str;
 
-/// A record that a processor has forwarded. It stays in its place until the next step takes it: a record is too large to be moved often.
+/// A forwarded record. It stays in place until the next step takes it, to avoid large moves.
 #[derive(Debug)]
 pub(crate) struct Forwarded {
     /// `None` once it is taken.
     pub record: Option<Record>,
-    /// The window that the key still has to be put into. An update that the cache replaces never needs its windowed key.
+    /// Window to add to the key lazily. An update that the cache replaces never needs its windowed
+    /// key.
     pub window: Option<Window>,
-    /// The only child that gets it, by its position among the node's children.
+    /// Index of the only child that receives the record.
     pub child: Option<usize>,
-    /// There if the processor has released it from a store.
+    /// Set if the record was released from a store.
     pub held: Option<Box<HeldRecord>>,
 }
 
@@ -25,7 +26,7 @@ impl Forwarded {
         Forwarded { record: Some(record), window: None, child: None, held: None }
     }
 
-    /// Gives the record its windowed key, if it lacks that.
+    /// Builds the windowed key if it is still pending.
     #[inline]
     pub(crate) fn complete_key(&mut self) {
         if let Some(window) = self.window.take()
@@ -36,8 +37,8 @@ impl Forwarded {
     }
 }
 
-/// A record that a step has held back, as its store had it. If it fails, the error handler gets it in place of the record that has
-/// released it.
+/// A buffered record in stored form. If it fails, the error handler receives it instead of the
+/// record that triggered its release.
 #[derive(Clone, Debug)]
 pub(crate) struct HeldRecord {
     pub key: Bytes,
@@ -46,14 +47,14 @@ pub(crate) struct HeldRecord {
     pub headers: Headers,
 }
 
-/// A step could not handle what it was given.
+/// A step's failure to process its input.
 #[derive(Debug)]
 pub(crate) struct StepFailure {
     pub step: Str,
     pub message: String,
-    /// Whatever the error handler is.
+    /// Whether to stop regardless of the error handler.
     pub stops_app: bool,
-    /// What has failed, if a step had held it back; with that step's name.
+    /// The failed record and the step that buffered it, if it was buffered.
     pub held: Option<(Str, HeldRecord)>,
 }
 
@@ -64,19 +65,20 @@ impl StepFailure {
 }
 
 impl Context<'_> {
-    /// Gives the record to the error handler. Unlike an error that the processor returns, this keeps what it has forwarded.
+    /// Sends the record to the error handler. Unlike returning an error, this keeps records already
+    /// forwarded.
     pub fn fail(&mut self, message: impl Into<String>) {
         self.failures.push(StepFailure::new(self.name, message.into()));
     }
 
-    /// Stops the app once the processor returns, whatever its error handlers are. The worker goes to the state `ERROR`, and commits nothing
-    /// that it has done since its last commit.
+    /// Stops the app after the processor returns, regardless of error handlers. The worker enters
+    /// the `ERROR` state and discards uncommitted work.
     pub fn stop(&mut self, message: impl Into<String>) {
         let failure = StepFailure::new(self.name, message.into());
         self.failures.push(StepFailure { stops_app: true, ..failure });
     }
 
-    /// `None`, after [`Context::fail`], if the record is at fault.
+    /// On a record error, calls [`Context::fail`] and returns `None`.
     pub(crate) fn or_fail<T>(
         &mut self,
         result: Result<T, ProcessError>,
@@ -90,9 +92,9 @@ impl Context<'_> {
         }
     }
 
-    /// The new and the old row of a joined table, of what was computed for each. A row that cannot be computed is absent, so that the
-    /// steps below take back the row before it; only the new one is reported, since the old one was when it was new. `None` when a row fails
-    /// and there is nothing to take back.
+    /// Returns the new and old rows of a joined table. A failed row is treated as absent, so that
+    /// downstream steps retract its predecessor. Only the new row's error is reported, as the old
+    /// one's already was. Returns `None` if a row fails and there is nothing to retract.
     pub(crate) fn derived_change(
         &mut self,
         value: Result<Value, ProcessError>,
@@ -108,7 +110,7 @@ impl Context<'_> {
         self.out.push(Forwarded { window: Some(window), ..Forwarded::new(record) });
     }
 
-    /// Forwards what was `read` of a record that was held back. One that could not be read fails alone.
+    /// Forwards a buffered record. If `read` is an error, only that record fails.
     pub(crate) fn release(&mut self, held: HeldRecord, read: Result<Record, ProcessError>) {
         match read {
             Ok(record) => {
@@ -122,7 +124,8 @@ impl Context<'_> {
         }
     }
 
-    /// Has [`super::Processor::resume`] called once the results so far are sent, before the task takes input or commits.
+    /// Requests a call to [`super::Processor::resume`] after pending results are sent, before the
+    /// task reads input or commits.
     pub(crate) fn resume_later(&mut self) {
         *self.is_unfinished = true;
     }

@@ -1,7 +1,8 @@
 //! Rows that release 0.1 kept under rounded keys.
 //!
-//! It read integers of JSON beyond 64 bits as doubles. Such a row goes to the first record whose key would have been rounded to its own.
-//! A table's aggregate takes over none: what went into it comes out again under the old key.
+//! Release 0.1 parsed JSON integers beyond 64 bits as doubles. Such a row migrates to the first
+//! record whose key rounds to it. Table aggregates are not migrated, because their inputs are
+//! subtracted under the old key.
 
 use super::{Context, ProcessError};
 use crate::Value;
@@ -13,7 +14,7 @@ use protocol::TextKind;
 pub(super) struct Row {
     pub(super) value: Value,
     pub(super) timestamp_ms: i64,
-    /// The key that it has in the store, if that is not the record's own.
+    /// The stored key, if it differs from the record's.
     rounded_key: Option<Value>,
 }
 
@@ -23,7 +24,6 @@ impl Row {
         Row { value, timestamp_ms, rounded_key: None }
     }
 
-    /// The row of a record's key.
     pub(super) fn find(
         context: &mut Context<'_>,
         record: &Record,
@@ -42,7 +42,7 @@ impl Row {
         if !context.has_json_keys(0)? {
             return Ok(None);
         }
-        // Behind a repartition topic the key was read twice.
+        // After a repartition topic, the key was parsed twice.
         let twice = once.replaced(&read_again);
         for key in [Some(once), twice].into_iter().flatten() {
             if let Some((value, timestamp_ms)) = context.get(0, &key)? {
@@ -52,8 +52,8 @@ impl Row {
         Ok(None)
     }
 
-    /// To be called once the record's new row is in the store: only then may the one under the rounded key go. Gives what was
-    /// forwarded last under the record's own key.
+    /// Deletes the row under the rounded key. Call only after storing the new row. Returns the
+    /// value last forwarded under the record's own key.
     pub(super) fn replaced(
         self,
         context: &mut Context<'_>,

@@ -1,4 +1,4 @@
-//! What steps without state are made of.
+//! Building blocks for stateless steps.
 
 use super::{Context, ProcessError, Processor};
 use crate::Value;
@@ -26,16 +26,14 @@ where
     }
 }
 
-/// `record` as if `value` were its value.
 pub(crate) fn with_value(record: &Record, value: &Value) -> Record {
     Record { value: value.clone(), old: Value::Null, ..record.clone() }
 }
 
-/// Key and value at once.
+/// Computes both a key and a value.
 pub(crate) type PairFn =
     Arc<dyn Fn(&Record, &Origin) -> Result<(Value, Value), ProcessError> + Send + Sync>;
 
-/// Forwards every record as it is.
 pub(crate) fn pass_on() -> Supplier {
     supply(|context, record| {
         context.forward(record);

@@ -6,12 +6,14 @@ use crate::record::Record;
 use crate::topology::Supplier;
 use std::sync::Arc;
 
-/// Keeps a table's rows in the node's only store, and forwards each record with the row it replaces.
+/// Keeps a table's rows in the node's only store, and forwards each record with the row it
+/// replaces.
 pub(crate) fn table_store() -> Supplier {
     Arc::new(|| Box::new(TableStore))
 }
 
-/// Keeps a table's versions in the node's only store, and forwards each record with the row that was the latest before it.
+/// Keeps a table's versions in the node's only store, and forwards each record with the row that
+/// was the latest before it.
 pub(crate) fn versioned_table_store() -> Supplier {
     supply(|context, record| {
         if record.key.is_null() {

@@ -1,7 +1,6 @@
-//! How the rows of a table are looked up by key.
+//! Key lookups in tables.
 //!
-//! A table that is only filtered, mapped or joined has no store of its own. Its view reads the stores above it and computes the row
-//! anew.
+//! A filtered, mapped or joined table has no store. Its view recomputes rows from upstream stores.
 
 use super::{Context, ProcessError, ValueFn};
 use crate::record::Record;
@@ -16,10 +15,10 @@ pub(crate) type FoundRow = Option<(Value, i64)>;
 /// A request for one row.
 #[derive(Clone, Copy)]
 pub(crate) struct Lookup<'a> {
-    /// Where the view's stores begin among those of the processor's node.
+    /// Index of the view's first store among the node's stores.
     pub first_store: usize,
     pub key: &'a Value,
-    /// `None` for the latest row. A table that is not versioned has no other.
+    /// `None` for the latest row, which is the only one in an unversioned table.
     pub as_of_ms: Option<i64>,
 }
 
@@ -31,17 +30,17 @@ impl<'a> Lookup<'a> {
 
 type Read = dyn Fn(&mut Context<'_>, Lookup<'_>) -> Result<FoundRow, ProcessError> + Send + Sync;
 
-/// What the graph knows of a node that forwards a table's changes.
+/// Lookup access to a node that forwards a table's changes.
 #[derive(Clone)]
 pub(crate) struct TableView {
     stores: Vec<Str>,
-    /// There if the table is versioned; it has one store then.
+    /// Set for a versioned table, which has exactly one store.
     history_ms: Option<i64>,
     read: Arc<Read>,
 }
 
 impl TableView {
-    /// The view of a table that is not versioned, and whose rows `read` finds in `stores`.
+    /// Creates an unversioned view that reads from `stores` with `read`.
     pub(crate) fn new(
         stores: Vec<Str>,
         read: impl Fn(&mut Context<'_>, Lookup<'_>) -> Result<FoundRow, ProcessError>
@@ -52,7 +51,7 @@ impl TableView {
         TableView { stores, history_ms: None, read: Arc::new(read) }
     }
 
-    /// The view of the table that `store` has the rows of.
+    /// Creates a view of the table materialized in `store`.
     pub(crate) fn stored(store: &StoreDefinition) -> TableView {
         let stores = vec![store.name.clone()];
         match store.kind {
@@ -67,7 +66,7 @@ impl TableView {
         }
     }
 
-    /// The view of the table that has `f` of each row; where that is null, it has no row.
+    /// Maps each row with `f`. A null result means no row.
     pub(crate) fn mapped(self, f: ValueFn) -> TableView {
         let parent = self.read;
         let view = TableView::new(self.stores, move |context, row| {
@@ -79,7 +78,7 @@ impl TableView {
         TableView { history_ms: self.history_ms, ..view }
     }
 
-    /// A node that uses the view is connected to these, in this order.
+    /// Returns the stores that a node must connect to, in order.
     pub(crate) fn stores(&self) -> impl Iterator<Item = &str> {
         self.stores.iter().map(Str::as_str)
     }
@@ -100,8 +99,8 @@ impl TableView {
         (self.read)(context, row)
     }
 
-    /// Whether `change`, which the table has just forwarded, leaves its latest row as it is: the table is versioned, and has a later
-    /// version. Joins of tables and aggregations leave such a change out.
+    /// Returns whether a versioned table has a later version than the forwarded `change`. Table
+    /// joins and aggregations skip such changes.
     pub(crate) fn is_out_of_order(
         &self,
         context: &mut Context<'_>,

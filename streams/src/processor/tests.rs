@@ -1,4 +1,4 @@
-//! The Processor API, as a program uses it.
+//! Tests of the public Processor API.
 
 use crate::record::Record;
 use crate::topology::{GraphBuilder, StoreDefinition, StoreKind, Topic};
@@ -35,7 +35,7 @@ fn values(driver: &mut TestDriver, topic: &str) -> Vec<Value> {
     driver.read(topic, Serde::String, Serde::Long).unwrap().into_iter().map(|r| r.1).collect()
 }
 
-/// Sends the times of its timer on stream time to `a`, and those of the wall clock's to `b`.
+/// Sends stream-time timer firings to `a` and wall-clock firings to `b`.
 #[derive(Clone)]
 struct Times(Option<Timer>);
 
@@ -72,7 +72,7 @@ fn timers_fire_on_their_clocks_and_skip_missed_times() {
     assert_eq!(values(&mut driver, "b"), [100, 350, 401].map(Value::Int));
 }
 
-/// Forwards all that the store retains of a record's key, and then puts the record.
+/// Forwards the retained rows for a record's key, then stores the record.
 #[derive(Clone)]
 struct Earlier;
 

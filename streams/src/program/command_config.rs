@@ -1,4 +1,4 @@
-//! `--command-config`: the file with the keys of Kafka's clients.
+//! `--command-config`: a file of Kafka client properties.
 
 use client::{ClientSecurity, Properties};
 use std::error::Error;
@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 /// Larger than any configuration.
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
-/// The flag, for `#[command(flatten)]` of clap. [`super::WorkerFlags`] has it.
+/// The flag, for clap's `#[command(flatten)]`. Included in [`super::WorkerFlags`].
 #[derive(Debug, clap::Args)]
 pub struct CommandConfig {
-    /// File with security.protocol, ssl.* and sasl.* as Kafka's clients take them
+    /// Kafka client properties file with security.protocol, ssl.* and sasl.* settings
     #[arg(
         long,
         env = "VLTAVA_COMMAND_CONFIG",
@@ -22,7 +22,7 @@ pub struct CommandConfig {
     command_config: Option<PathBuf>,
 }
 
-/// Why the file of `--command-config` cannot be used.
+/// An error loading the `--command-config` file.
 #[derive(Debug, thiserror::Error)]
 #[error("--command-config {path}: {cause}")]
 pub struct CommandConfigError {
@@ -31,19 +31,19 @@ pub struct CommandConfigError {
 }
 
 impl CommandConfig {
-    /// All keys of the file; none without the flag.
+    /// Returns the file's properties, which are empty if the flag is not set.
     ///
     /// # Errors
-    /// When the file cannot be read.
+    /// If the file cannot be read.
     pub fn properties(&self) -> Result<Properties, CommandConfigError> {
         let read = self.command_config.as_deref().map(read).transpose();
         Ok(read.map_err(|cause| self.error(&*cause))?.unwrap_or_default())
     }
 
-    /// The keys, and the security that they describe.
+    /// Returns the properties and their security configuration.
     ///
     /// # Errors
-    /// When the file cannot be read, or a key of it does not work.
+    /// If the file cannot be read or a property is invalid.
     pub fn security(&self) -> Result<(Properties, ClientSecurity), CommandConfigError> {
         let properties = self.properties()?;
         let security = ClientSecurity::from_properties(&properties);

@@ -8,26 +8,26 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use tracing::field::display;
 
-/// Where a worker keeps its state and listens, as flags for `#[command(flatten)]` of clap.
+/// State directory and listener flags of a worker, for clap's `#[command(flatten)]`.
 #[derive(Debug, clap::Args)]
 pub struct WorkerFlags {
-    /// Where state is kept; what is lost is read again from Kafka
+    /// Directory for local state; missing state is restored from Kafka
     #[arg(long, value_name = "DIR")]
     state_dir: PathBuf,
-    /// Address of /livez, /readyz, /metrics and the worker's status; without it there are none
+    /// Address for /livez, /readyz, /metrics and the worker's status; disabled if not set
     #[arg(long, value_name = "IP:PORT")]
     admin_listen: Option<SocketAddr>,
-    /// Address at which queryable stores are served over HTTP; without it they are not
+    /// Address for HTTP queries of queryable stores; disabled if not set
     #[arg(long, value_name = "IP:PORT")]
     query_listen: Option<SocketAddr>,
-    /// Where the app's other workers reach that address [default: the address itself]
+    /// Query address advertised to the app's other workers [default: the listen address]
     #[arg(long, value_name = "HOST:PORT", requires = "query_listen")]
     query_advertise: Option<String>,
     #[command(flatten)]
     config: CommandConfig,
 }
 
-/// Why a worker cannot run with its flags.
+/// An error starting a worker from its flags.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum RunError {
@@ -43,7 +43,7 @@ impl WorkerFlags {
     /// Runs a worker until `stop` is ready, and then shuts it down.
     ///
     /// # Errors
-    /// When it does not start. What fails later is in its status and its log.
+    /// If the worker fails to start. Later failures appear in its status and log.
     pub async fn run(
         self,
         bootstrap: &str,

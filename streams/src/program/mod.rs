@@ -1,4 +1,5 @@
-//! The `main` of a program with a topology of its own, which a `StreamsApp` can run as its image; see `examples/custom-app`.
+//! Entry point for a program with a custom topology, which a `StreamsApp` can run as its image. See
+//! `examples/custom-app`.
 
 mod command_config;
 mod flags;
@@ -15,13 +16,13 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 use std::sync::Arc;
 
-/// How long a reset waits for a broker that does not answer.
+/// Timeout for unresponsive brokers during a reset.
 const RETRY_TIMEOUT_MS: u32 = 15_000;
 
 /// A Streams app
 #[derive(Debug, Parser)]
 struct Arguments {
-    /// Addresses of brokers, separated by commas; one that answers is enough
+    /// Comma-separated bootstrap broker addresses
     #[arg(
         short,
         long,
@@ -31,7 +32,7 @@ struct Arguments {
         global = true
     )]
     bootstrap: String,
-    /// The group of the workers and the prefix of internal topics [default: the program's own]
+    /// Consumer group and internal topic prefix [default: the program's built-in id]
     #[arg(long, value_name = "ID", global = true)]
     application_id: Option<String>,
     #[command(subcommand)]
@@ -52,10 +53,11 @@ enum Command {
     },
 }
 
-/// Carries out the process's command line. `streams` runs a worker of `topology` until SIGTERM or SIGINT, with the flags and probes of
-/// `vltava streams`; `reset` is `vltava app reset`. `application_id` is the default of `--application-id`.
+/// Runs the command line. `streams` runs a worker of `topology` until SIGTERM or SIGINT, with the
+/// flags and probes of `vltava streams`. `reset` is equivalent to `vltava app reset`.
+/// `application_id` is the default for `--application-id`.
 ///
-/// It starts a runtime of its own, and logs by `tracing`.
+/// Starts a dedicated runtime and logs through `tracing`.
 pub fn main(application_id: &str, topology: Topology) -> ExitCode {
     match run(Arguments::parse(), application_id, topology) {
         Ok(()) => ExitCode::SUCCESS,

@@ -3,14 +3,14 @@
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
-/// What a shell expects of a process that an interrupt ended.
+/// Conventional exit code after SIGINT.
 const EXIT_INTERRUPTED: i32 = 130;
 
-/// A token that is cancelled by the first SIGINT or SIGTERM. The second one ends the process at once, for somebody
-/// who does not want to wait for a clean stop. It must be called in a Tokio runtime.
+/// Returns a token that the first SIGINT or SIGTERM cancels. A second signal exits immediately.
+/// Must be called within a Tokio runtime.
 ///
 /// # Errors
-/// When the process may not listen to signals.
+/// If the signal handlers cannot be installed.
 pub fn on_signal() -> std::io::Result<CancellationToken> {
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut terminate = signal(SignalKind::terminate())?;

@@ -1,4 +1,4 @@
-//! What a query has found.
+//! Query results.
 
 use super::page::{Page, PageRow};
 use super::{Cursor, QueryError, Queryable};
@@ -7,14 +7,14 @@ use crate::{Datum, Format, Window};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-/// What a query has found. Each partition is read as it was after one commit.
+/// The result of a query. Each partition is read from a committed snapshot.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Answer<K, V> {
     pub rows: Vec<AnswerRow<K, V>>,
-    /// There if more rows follow: give it to [`super::Query::after`].
+    /// Set if more rows follow. Pass it to [`super::Query::after`].
     pub next: Option<Cursor>,
-    /// How much of their input the partitions that were read include. An input of which nothing was processed yet is left out.
+    /// Input positions of the partitions that were read. Omits inputs with no processed records.
     pub positions: Vec<InputPosition>,
 }
 
@@ -22,7 +22,7 @@ pub struct Answer<K, V> {
 #[non_exhaustive]
 pub struct AnswerRow<K, V> {
     pub key: K,
-    /// There in a window or session store.
+    /// Set for window and session stores.
     pub window: Option<Window>,
     pub value: V,
     /// `None` in a global table, as is the partition.
@@ -30,7 +30,7 @@ pub struct AnswerRow<K, V> {
     pub partition: Option<i32>,
 }
 
-/// An answer includes the records of this partition that come before `offset`.
+/// The result reflects this partition's records before `offset`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct InputPosition {

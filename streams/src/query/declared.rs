@@ -1,20 +1,19 @@
-//! Which stores of a topology may be queried.
+//! Queryable store declarations.
 
 use crate::topology::{NodeKind, StoreDefinition, StoreKind, Subtopology, Topology};
 use crate::{Format, Type};
 use protocol::Str;
 
-/// A store that may be queried.
 #[derive(Clone, Debug)]
 pub(crate) struct Queryable {
     pub definition: StoreDefinition,
     /// `None` for a global table.
     pub subtopology: Option<usize>,
-    /// Whether the bytes of a key in the store say which partition has it.
+    /// Whether a key's stored bytes determine its partition.
     pub is_partitioned_by_key: bool,
 }
 
-/// Why a store cannot be declared queryable.
+/// An error declaring a store queryable.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum NotQueryable {
@@ -25,8 +24,8 @@ pub enum NotQueryable {
 }
 
 impl Topology {
-    /// Lets [`crate::WorkerHandle::query`], and everybody who reaches a worker's [`super::QueryListener`], read the store or global
-    /// table `name`.
+    /// Exposes the store or global table `name` to [`crate::WorkerHandle::query`] and to any client
+    /// of a worker's [`super::QueryListener`].
     pub fn with_queryable_store(mut self, name: &str) -> Result<Topology, NotQueryable> {
         let store = self.find_store(name).ok_or_else(|| NotQueryable::Unknown(name.to_owned()))?;
         if let StoreKind::Window { duplicates: true, .. } = store.definition.kind {
@@ -59,8 +58,8 @@ impl Topology {
         })
     }
 
-    /// Whether all inputs of `part` have keys in this format. A windowed key may be partitioned with or without its window, and JSON by
-    /// another text than the store's.
+    /// Returns whether all inputs of `part` use this key format. Windowed keys may be partitioned
+    /// with or without the window, and JSON keys by different text than the store holds.
     fn partitions_by(&self, part: &Subtopology, key: &Format) -> bool {
         let mut sources =
             part.nodes.iter().filter(|id| matches!(self.node(**id).kind, NodeKind::Source(_)));
@@ -74,7 +73,7 @@ mod tests {
     use crate::{Serde, StreamsBuilder};
 
     #[test]
-    fn a_key_is_looked_for_everywhere_if_its_topic_has_another_format() {
+    fn queries_all_partitions_if_topic_key_format_differs() {
         for (in_topic, is_partitioned_by_key) in [(Serde::String, true), (Serde::Json, false)] {
             let builder = StreamsBuilder::new();
             builder

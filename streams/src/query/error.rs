@@ -1,14 +1,14 @@
-//! Why a query has no answer.
+//! Query errors.
 
 use super::{MAX_QUERIES, TIMEOUT};
 
-/// Why a query has no answer. There are no partial answers.
+/// A query error. Partial results are never returned.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum QueryError {
     #[error("the app has no queryable store `{0}`")]
     UnknownStore(String),
-    /// The query does not suit the store.
+    /// The query is invalid for this store.
     #[error("{0}")]
     Invalid(String),
     /// A partition is being restored or moved, or its worker cannot be reached.
@@ -18,13 +18,13 @@ pub enum QueryError {
     Busy,
     #[error("the query took more than {} s", TIMEOUT.as_secs())]
     Timeout,
-    /// The store failed, or a row is not of the format or type that it is read as.
+    /// The store failed, or a row has an unexpected format or type.
     #[error("the store cannot be read: {0}")]
     Unreadable(String),
 }
 
 impl QueryError {
-    /// Whether the same query may succeed a little later.
+    /// Returns whether retrying the query may succeed.
     pub fn is_retriable(&self) -> bool {
         matches!(self, QueryError::Unavailable(_) | QueryError::Busy | QueryError::Timeout)
     }

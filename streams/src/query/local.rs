@@ -1,4 +1,4 @@
-//! The stores that this worker may answer from: those of its tasks from the end of their restoration until it gives them up.
+//! Locally queryable stores. A task's stores are available from restoration until revocation.
 
 use super::lookup::Lookup;
 use super::page::Page;
@@ -19,7 +19,7 @@ pub(crate) struct OpenStore {
     pub definition: StoreDefinition,
     pub partition: i32,
     pub reader: StoreReader,
-    /// The topics that it is made from.
+    /// The store's input topics.
     pub inputs: BTreeMap<Str, Uuid>,
     /// The member of the group that the partition is assigned to; `None` for a global table.
     pub member: Option<Consumer>,
@@ -32,7 +32,7 @@ pub(crate) struct LocalStores {
     /// The number of partitions of each input topic; empty between two sessions.
     partitions: Mutex<BTreeMap<Str, i32>>,
     readers: Arc<Semaphore>,
-    /// Shared by those who use the database.
+    /// Read-locked while a query uses the database.
     reading: RwLock<()>,
 }
 
@@ -57,17 +57,17 @@ impl LocalStores {
         self.stores.lock().insert(id, Arc::new(store));
     }
 
-    /// Refuses queries of the tasks' stores, also those that are under way.
+    /// Rejects queries of the tasks' stores, including in-flight ones.
     pub(crate) fn close_tasks(&self) {
         self.stores.lock().retain(|_, store| store.member.is_none());
     }
 
-    /// The same for one partition of a store.
+    /// Rejects queries of one store partition.
     pub(crate) fn close_store(&self, store: Str, partition: i32) {
         self.stores.lock().remove(&(store, partition));
     }
 
-    /// Refuses all queries, and waits until none uses the database.
+    /// Rejects all queries and waits for those using the database.
     pub(crate) fn close(&self) {
         self.stores.lock().clear();
         self.partitions.lock().clear();
@@ -112,7 +112,7 @@ impl LocalStores {
         let refusal = |why: &str| QueryError::Unavailable(format!("the store `{}` {why}", id.0));
         let store = current().ok_or_else(|| refusal("is being restored, or has moved"))?;
         let page = read::read(&store, lookup, deadline);
-        // Asked afterwards: a restoration that has begun meanwhile may have cleared the store.
+        // Check after reading, since a concurrent restoration may have cleared the store.
         if !current().is_some_and(|current| Arc::ptr_eq(&current, &store))
             || !store.member.as_ref().is_none_or(Consumer::is_member)
         {

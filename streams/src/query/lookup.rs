@@ -1,4 +1,4 @@
-//! A query in bytes, which every partition that it concerns is asked.
+//! A serialized query, sent to each relevant partition.
 
 use super::{Cursor, QueryError};
 use crate::topology::{StoreDefinition, StoreKind};
@@ -17,7 +17,7 @@ pub(super) struct Lookup {
     pub after: Option<Cursor>,
 }
 
-/// Which rows are wanted. Times are in milliseconds.
+/// The rows to select. Times are in milliseconds.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Selection<K> {
     Key(K),
@@ -28,7 +28,6 @@ pub(super) enum Selection<K> {
 }
 
 impl<K> Selection<K> {
-    /// The key of all its rows, if they have one.
     pub(super) fn key(&self) -> Option<&K> {
         match self {
             Selection::Key(key)
@@ -54,7 +53,7 @@ impl<K> Selection<K> {
         })
     }
 
-    /// Refuses a store of the wrong kind.
+    /// Rejects a store of the wrong kind.
     pub(super) fn check(&self, store: &StoreDefinition) -> Result<(), QueryError> {
         let (fits, queries) = match store.kind {
             StoreKind::KeyValue => {
@@ -84,7 +83,7 @@ pub(super) fn kind_name(kind: StoreKind) -> &'static str {
     }
 }
 
-/// Bytes, which in text are Base64 with the alphabet for URLs.
+/// Bytes whose text form is URL-safe Base64.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Blob(pub Bytes);
 

@@ -1,12 +1,15 @@
 //! Interactive queries: reading an app's stores at any of its workers.
 //!
-//! A query reads a snapshot of the local database on a thread that is not the worker's. That database has committed state only,
-//! together with the input positions that it includes, so a query neither waits for a task nor sees what a crash takes back.
+//! A query reads a snapshot of the local database off the worker thread. The database holds only
+//! committed state and its input positions, so queries neither wait for tasks nor see data that a
+//! crash could roll back.
 //!
-//! * `declared`: which stores may be queried; `request`, `answer`, `error`: the API in Rust; `http`: the same over HTTP.
-//! * `route`: which partitions a query reads, and who has them; `owners`: what the group says of that; `peer`: reading at another worker.
-//! * `local`: the stores that this worker may answer from; `read`: one lookup in one of them.
-//! * `lookup`, `page`: a query and its rows in bytes, as workers exchange them.
+//! * `declared`: which stores may be queried; `request`, `answer`, `error`: the API in Rust;
+//!   `http`: the same over HTTP.
+//! * `route`: partition selection and routing; `owners`: the group's assignment; `peer`: remote
+//!   reads.
+//! * `local`: locally queryable stores; `read`: a lookup in one store.
+//! * `lookup`, `page`: the serialized queries and rows that workers exchange.
 
 mod answer;
 mod declared;
@@ -34,17 +37,16 @@ pub(crate) use route::Queries;
 
 use std::time::Duration;
 
-/// Rows of an answer, unless the query has a limit.
+/// Default row limit of a query.
 pub const DEFAULT_ROWS: usize = 100;
-/// The highest limit of a query.
+/// Maximum row limit of a query.
 pub const MAX_ROWS: usize = 10_000;
-/// An answer ends with the row at which its keys and values have this many bytes.
+/// A page ends once its keys and values reach this size.
 const MAX_BYTES: usize = 1024 * 1024;
-/// Queries that a worker carries out at once; it refuses more.
+/// Maximum concurrent queries per worker. Additional ones are rejected.
 const MAX_QUERIES: usize = 64;
-/// Of those, the queries that may return several rows; more wait. Each holds a page from every worker that it asks.
+/// Maximum concurrent multi-row queries, each of which holds a page per peer. Additional ones wait.
 const MAX_SCANS: usize = 8;
-/// Threads that read a worker's stores at once.
+/// Maximum concurrent reader threads.
 const MAX_READERS: usize = 4;
-/// Longest time of a query.
 const TIMEOUT: Duration = Duration::from_secs(5);

@@ -1,7 +1,8 @@
-//! Which worker has a partition, and at which address it takes queries.
+//! Discovers partition owners and their query addresses.
 //!
-//! A worker with a listener has the client id `<application id>@<address>`. The group's coordinator describes every member with its
-//! client id and its partitions, so the group's protocol is unchanged and workers without a listener can be members.
+//! A worker with a listener has the client id `<application id>@<address>`. The group's coordinator
+//! describes every member with its client id and its partitions, so the group's protocol is
+//! unchanged and workers without a listener can be members.
 
 use super::QueryError;
 use bytes::Bytes;
@@ -13,9 +14,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 
-/// Least time between two requests to the coordinator, however many queries fail.
+/// Minimum interval between coordinator requests.
 const MIN_INTERVAL: Duration = Duration::from_millis(100);
-/// An older assignment is not used: a worker that hangs refuses nothing, and would stay the owner.
+/// Maximum age of a cached assignment. A hung owner returns no error that would trigger a refresh.
 const MAX_AGE: Duration = Duration::from_secs(2);
 
 pub(super) fn client_id(application_id: &str, address: &str) -> String {
@@ -64,7 +65,7 @@ fn partitions(assignment: Bytes) -> Option<Vec<TopicPartition>> {
     Some(of_topics.collect())
 }
 
-/// Keeps the assignment for a short time, or until a query finds it wrong.
+/// Caches the assignment until it expires or proves stale.
 #[derive(Debug)]
 pub(super) struct Owners {
     admin: Admin,
@@ -77,7 +78,7 @@ impl Owners {
         Owners { admin, group: group.to_owned(), known: Mutex::default() }
     }
 
-    /// The assignment; with `since`, one that was asked for after that time.
+    /// Returns the assignment, fetched after `since` if that is set.
     pub(super) async fn get(&self, since: Option<Instant>) -> Result<Arc<Assignment>, QueryError> {
         let mut known = self.known.lock().await;
         if let Some(known) = known.as_ref().filter(|known| known.asked.elapsed() < MAX_AGE) {

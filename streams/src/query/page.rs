@@ -1,4 +1,4 @@
-//! The rows of an answer in bytes: their order, their limits, and how those of several partitions are merged. No I/O.
+//! Ordering, limiting and merging of serialized result rows. No I/O.
 
 use super::lookup::{Blob, Lookup};
 use super::{InputPosition, MAX_BYTES, QueryError};
@@ -7,14 +7,15 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
 
-/// Where an answer ended. It holds nothing open, is valid at every worker, and can be written as text and parsed.
+/// A pagination cursor. It is stateless, valid on every worker, and convertible to and from a
+/// string.
 // Rows are ordered as their cursors are.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Cursor {
     pub(super) key: Blob,
     /// The end and the start of the window (ms); zeros without one.
     pub(super) window: (i64, i64),
-    /// Several partitions may have a key.
+    /// Tie-breaker, since a key may exist in several partitions.
     pub(super) partition: i32,
 }
 
@@ -50,7 +51,6 @@ pub(super) struct PageRow {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Page {
     pub rows: Vec<PageRow>,
-    /// Whether there are rows behind the last one.
     pub has_more: bool,
     pub positions: Vec<InputPosition>,
 }
@@ -60,7 +60,7 @@ impl Lookup {
         if self.descending { b.cmp(a) } else { a.cmp(b) }
     }
 
-    /// Takes rows, which are in the lookup's order, from behind its cursor up to the limits.
+    /// Collects ordered `rows` after the cursor, up to the limits.
     pub(super) fn page(&self, rows: impl Iterator<Item = PageRow>) -> Page {
         let (mut page, mut bytes) = (Page::default(), 0);
         let is_new = |at: &Cursor| self.after.as_ref().is_none_or(|c| self.order(c, at).is_lt());
@@ -75,7 +75,8 @@ impl Lookup {
         page
     }
 
-    /// The page of the partitions of both. It ends where the first one that has more rows ends: those may precede the other's.
+    /// Merges two pages. Stops at the end of the first incomplete page, whose unread rows may
+    /// precede the other's.
     pub(super) fn merge(&self, a: Page, b: Page) -> Page {
         let ends = [&a, &b].into_iter().filter(|page| page.has_more).filter_map(|p| p.rows.last());
         let end = ends.map(|row| &row.at).min_by(|a, b| self.order(a, b)).cloned();

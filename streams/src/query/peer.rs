@@ -1,4 +1,4 @@
-//! Reading partitions at the worker that has them. That worker reads its own stores only, so no query is forwarded twice.
+//! Remote reads. The peer reads only local stores, so a query is forwarded at most once.
 
 use super::QueryError;
 use super::lookup::Lookup;
@@ -18,7 +18,7 @@ const MAX_RESPONSE_BYTES: usize = 32 * 1024 * 1024;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct PeerRequest {
-    /// An address may have passed to a worker of another app.
+    /// Guards against an address being reused by another app.
     pub application_id: String,
     pub store: String,
     pub partitions: Vec<i32>,
@@ -28,7 +28,7 @@ pub(super) struct PeerRequest {
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum PeerResponse {
     Page(Page),
-    /// Another worker may have the partitions, or this one a little later.
+    /// The partitions may have moved or may not be ready yet.
     Refused(String),
     Unreadable(String),
 }
@@ -38,13 +38,13 @@ impl From<Result<Page, QueryError>> for PeerResponse {
         match read {
             Ok(page) => PeerResponse::Page(page),
             Err(QueryError::Unreadable(why)) => PeerResponse::Unreadable(why),
-            // Also an unknown store: during an upgrade, workers have different topologies.
+            // Includes unknown stores, since topologies differ during an upgrade.
             Err(error) => PeerResponse::Refused(error.to_string()),
         }
     }
 }
 
-/// Connections to the other workers. Reading has no effect, so they are kept for the next query.
+/// Connections to other workers. Reads are idempotent, so connections are pooled.
 #[derive(Clone, Debug)]
 pub(crate) struct Peers {
     client: Result<reqwest::Client, SettingsError>,

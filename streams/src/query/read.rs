@@ -1,4 +1,4 @@
-//! One lookup in a snapshot of one store, by the same code as processors read with.
+//! Runs a lookup on a store snapshot, using the same code as processors.
 
 use super::lookup::{Blob, Lookup, Selection};
 use super::page::{Page, PageRow};
@@ -24,7 +24,7 @@ pub(super) fn read(
 ) -> Result<Page, QueryError> {
     let snapshot = store.reader.snapshot(deadline);
     let progress = progress(store, &snapshot)?;
-    // Rows stay bytes until they reach the worker that was asked.
+    // Rows stay serialized until they reach the coordinating worker.
     let StoreDefinition { name, kind, .. } = &store.definition;
     let in_bytes = StoreDefinition::new(name, *kind, Serde::Bytes, Serde::Bytes);
     let mut stores = TaskStores::new(vec![in_bytes], Box::new(snapshot), 0);
@@ -96,7 +96,8 @@ fn find(stores: &mut TaskStores, partition: i32, lookup: &Lookup) -> Result<Page
     Ok(lookup.page(row.and_then(|row| page_row(row, partition)).into_iter()))
 }
 
-/// The range from the key of the lookup's cursor on, which another partition may have too.
+/// Returns the range starting at the cursor's key, inclusive since another partition may have that
+/// key.
 fn rest_of_range(lookup: &Lookup, low: &Bound<Blob>, high: &Bound<Blob>) -> KeyRange {
     let mut range = KeyRange::new((low.clone().map(|key| key.0), high.clone().map(|key| key.0)));
     range.descending = lookup.descending;

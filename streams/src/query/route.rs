@@ -1,4 +1,4 @@
-//! Carries out a query: chooses its partitions, reads each at the worker that has it, and merges their rows.
+//! Executes a query: selects partitions, reads each from its owner, and merges the rows.
 
 use super::lookup::{Lookup, Selection};
 use super::owners::Owners;
@@ -17,10 +17,9 @@ use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::Semaphore;
 
-/// Workers that one query reads from at once.
+/// Maximum workers that one query reads from concurrently.
 const MAX_FAN_OUT: usize = 8;
 
-/// The queries of one worker.
 #[derive(Debug)]
 pub(crate) struct Queries {
     pub(super) application_id: String,
@@ -68,7 +67,7 @@ impl Queries {
         Answer::of(page.map_err(|_| QueryError::Timeout)??, store)
     }
 
-    /// Answers another worker.
+    /// Serves a request from another worker.
     pub(super) async fn read_local(&self, request: PeerRequest) -> Result<Page, QueryError> {
         let PeerRequest { application_id, store, mut partitions, mut lookup } = request;
         partitions.sort_unstable();
@@ -93,7 +92,7 @@ impl Queries {
             _ => self.scanning.acquire().await.ok(),
         };
         let name = &store.definition.name;
-        // The inputs of a store are co-partitioned: any of them says who has it.
+        // A store's inputs are co-partitioned, so any of them identifies the owner.
         let part = store.subtopology.and_then(|part| self.topology.subtopologies.get(part));
         let Some(input) = part.and_then(|part| part.sources.first()) else {
             if partition.is_some() {
@@ -145,7 +144,7 @@ impl Queries {
         Ok(merged)
     }
 
-    /// Without an address, at this worker.
+    /// Reads from the given address, or locally if there is none.
     async fn read_at(
         &self,
         address: Option<Arc<str>>,
@@ -162,7 +161,7 @@ impl Queries {
     }
 }
 
-/// Those of the store's `count` partitions that may have rows of the lookup.
+/// Returns which of the `count` partitions may have matching rows.
 fn partitions(
     store: &Queryable,
     count: i32,

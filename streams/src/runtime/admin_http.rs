@@ -17,7 +17,7 @@ use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-/// What the clients of the port may take: probes, a scraper, people.
+/// Connection limits for probes, scrapers and administrators.
 const LIMITS: Limits = Limits { connections: 64, request_timeout: Duration::from_secs(10) };
 
 #[derive(Debug)]
@@ -49,7 +49,7 @@ async fn livez(State(admin): State<Arc<Admin>>) -> Response {
     }
 }
 
-/// Ready while it processes.
+/// Succeeds while the worker is processing.
 async fn readyz(State(admin): State<Arc<Admin>>) -> Response {
     let status = admin.board.snapshot();
     if status.state == WorkerState::Running {
@@ -67,7 +67,6 @@ async fn render(State(admin): State<Arc<Admin>>) -> Response {
     ([(CONTENT_TYPE, "text/plain; version=0.0.4")], text).into_response()
 }
 
-/// The answer of `/status`.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct StatusAnswer {
@@ -75,7 +74,7 @@ struct StatusAnswer {
     worker: WorkerStatus,
     dead_letter_topic: Option<String>,
     guarantee: &'static str,
-    /// Why the worker waits for its schema registry, while it does.
+    /// Reason the worker is waiting for its schema registry, if it is.
     schema_registry_wait: Option<String>,
     #[serde(flatten)]
     standbys: StandbysStatus,
@@ -98,7 +97,7 @@ mod tests {
     use tokio::net::TcpStream;
 
     #[tokio::test]
-    async fn the_status_has_the_reason_while_the_worker_waits_for_its_registry() {
+    async fn status_reports_registry_wait() {
         let board = StatusBoard::default();
         let admin = Arc::new(Admin { application_id: "app".to_owned(), board: board.clone() });
         for reason in [Some("no such subject"), None] {
@@ -111,7 +110,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_port_full_of_half_sent_requests_answers_the_next_one() {
+    async fn responds_when_saturated_with_partial_requests() {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let address = listener.local_addr().unwrap();
         let (board, stop) = (StatusBoard::default(), CancellationToken::new());

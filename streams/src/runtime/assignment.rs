@@ -1,4 +1,4 @@
-//! Which tasks the assigned partitions make. No I/O.
+//! Maps assigned partitions to tasks. No I/O.
 
 use super::error::SessionError;
 use crate::topology::{TaskId, Topology};
@@ -11,8 +11,9 @@ pub(super) type Inputs = BTreeMap<TaskId, Vec<TopicPartition>>;
 
 /// The tasks for the assigned partitions.
 ///
-/// `planned` are the numbers of partitions that were found co-partitioned when the session began. If a topic has grown since, the group
-/// may give the inputs of a task with state to different workers: that ends the session, and the next one names the topics.
+/// `planned` has the partition counts validated at session start. If a topic has grown since, the
+/// group may split a stateful task's inputs across workers. That ends the session, and the next one
+/// reports the topics.
 pub(super) fn tasks(
     topology: &Topology,
     application_id: &str,
@@ -46,7 +47,8 @@ mod tests {
     use super::*;
     use crate::StreamsBuilder;
 
-    /// The number of tasks in an app that joins `a` with `b` and copies `c`, each planned with two partitions.
+    /// The number of tasks in an app that joins `a` with `b` and copies `c`, each planned with two
+    /// partitions.
     fn count(assigned: &[(&'static str, i32)]) -> Result<usize, SessionError> {
         let builder = StreamsBuilder::new();
         let table = builder.table::<String, String>("b", "rows");
@@ -59,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn a_task_with_state_is_opened_only_with_all_its_inputs_as_they_were_planned() {
+    fn stateful_task_requires_all_planned_inputs() {
         assert_eq!(count(&[("a", 1), ("b", 1), ("c", 0), ("c", 2)]).unwrap(), 3);
         for assigned in [&[("a", 0), ("a", 1), ("b", 0)][..], &[("a", 2), ("b", 2)]] {
             assert!(matches!(count(assigned), Err(SessionError::PartitionsChanged(_))));

@@ -1,15 +1,15 @@
-//! An attempt to get a transactional producer, beside the worker's loop.
+//! Background initialization of a transactional producer.
 
 use super::transactions::Transactions;
 use client::{Admin, Client, ProducerConfig, TransactionConfig};
 use std::time::Duration;
 use tokio::task::{JoinError, JoinSet};
 
-/// Brokers create it when they are first asked for a coordinator of transactions.
+/// Created by the brokers on the first transaction coordinator lookup.
 const STATE_TOPIC: &str = "__transaction_state";
 const CREATION: Duration = Duration::from_secs(10);
 
-/// At most one runs. Its outcome is the producer, or why there is none.
+/// At most one running attempt, which yields a producer or an error.
 #[derive(Debug, Default)]
 pub(super) struct Attempt(JoinSet<Result<Transactions, String>>);
 
@@ -35,7 +35,7 @@ impl Attempt {
         *self = Attempt::default();
     }
 
-    /// The outcome, if it is there.
+    /// Returns the outcome without blocking, if it is ready.
     pub(super) fn outcome(&mut self) -> Option<Result<Transactions, String>> {
         self.0.try_join_next().map(flatten)
     }
@@ -52,7 +52,8 @@ fn flatten(
     joined.map_err(|error| error.to_string())?
 }
 
-/// A coordinator whose topic exists is only away, and is waited for as long as the client tries any request.
+/// If the state topic exists, the coordinator is only unavailable, so wait for the client's full
+/// retry timeout.
 async fn find_coordinator(admin: &Admin, id: &str) -> Result<(), String> {
     let mut asked = std::pin::pin!(admin.refusal_of_transactions(id));
     let answer = match tokio::time::timeout(CREATION, &mut asked).await {

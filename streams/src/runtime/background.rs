@@ -1,4 +1,4 @@
-//! Work on a thread of its own, beside the loop that processes.
+//! Background threads that run in parallel with the processing loop.
 
 use super::error::SessionError;
 use super::workshop::Workshop;
@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 pub(super) type Outcomes<T> = Sender<Result<T, SessionError>>;
 
-/// Dropping it stops the thread and waits for its end: the stores that it had may be opened again then.
+/// Dropping this stops and joins the thread, after which its stores can be reopened.
 #[derive(Debug)]
 pub(super) struct Background<T> {
     stop: CancellationToken,
@@ -17,7 +17,7 @@ pub(super) struct Background<T> {
 }
 
 impl<T: Send + 'static> Background<T> {
-    /// `work` gets a workshop whose `stop` is that of this thread.
+    /// Starts a thread. `work` receives the shared task resources with this thread's `stop` token.
     pub(super) fn start(
         workshop: &Workshop,
         name: &str,
@@ -28,14 +28,14 @@ impl<T: Send + 'static> Background<T> {
         let thread = std::thread::Builder::new().name(name.to_owned()).spawn(move || {
             let _entered = workshop.runtime.enter();
             if let Err(error) = work(&workshop, &sender) {
-                // Nobody reads it if the thread was stopped.
+                // The result is ignored if the thread was stopped.
                 let _ = sender.send(Err(error));
             }
         });
         Ok(Background { stop, thread: Some(thread.map_err(SessionError::Thread)?), outcomes })
     }
 
-    /// The next outcome, if one has come. It is an error if the thread has ended without one.
+    /// Polls for the next outcome. Fails if the thread exited without one.
     pub(super) fn next(&self) -> Result<Option<T>, SessionError> {
         match self.outcomes.try_recv() {
             Ok(outcome) => outcome.map(Some),

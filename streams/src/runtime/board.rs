@@ -1,4 +1,4 @@
-//! Where the worker's thread keeps its status up to date, and others read it.
+//! Shared worker status, written by the worker thread.
 
 use super::status::{
     InputStatus, StandbyStatus, StandbysStatus, TaskStatus, WorkerState, WorkerStatus,
@@ -9,13 +9,13 @@ use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// What the loop writes and others read.
+/// Status shared between the loop and its readers.
 #[derive(Debug, Default)]
 pub(super) struct Board {
     state: WorkerState,
     message: Option<String>,
     tasks: BTreeMap<TaskId, TaskEntry>,
-    /// Each with its lag.
+    /// Standby tasks and their lag.
     standbys: BTreeMap<TaskId, Option<u64>>,
     standby_records: u64,
     ends: BTreeMap<(String, i32), i64>,
@@ -23,17 +23,17 @@ pub(super) struct Board {
     unreadable: u64,
     restarts: u64,
     commits: u64,
-    /// Records that have failed outside of a task: in reading, or because their topic refused a result.
+    /// Records that failed outside a task, while reading or because a topic rejected a result.
     failed: u64,
     has_transactions: bool,
     dead_letter_topic: Option<String>,
-    /// What people should know though the worker runs.
+    /// A non-fatal notice for administrators.
     notice: Option<String>,
-    /// The same, for as long as a member is in the group.
+    /// A warning that lasts while a particular member is in the group.
     group_warning: Option<String>,
-    /// The brokers keep the worker waiting.
+    /// Whether the worker is waiting for the brokers.
     waits: bool,
-    /// Why the schema registry does.
+    /// Reason the worker is waiting for the schema registry.
     registry_wait: Option<String>,
     /// Counters of tasks that are gone.
     past: TaskCounters,
@@ -47,7 +47,7 @@ struct TaskEntry {
 }
 
 impl Board {
-    /// What is to be said of a worker that runs.
+    /// Returns the status message of a running worker.
     fn remark(&self) -> Option<String> {
         if self.state != WorkerState::Running {
             return None;
@@ -69,7 +69,6 @@ impl Drop for LongWait {
     }
 }
 
-/// A handle on the board.
 #[derive(Clone, Debug, Default)]
 pub(super) struct StatusBoard(Arc<Mutex<Board>>);
 
@@ -111,12 +110,12 @@ impl StatusBoard {
         self.0.lock().dead_letter_topic.get_or_insert_with(|| topic.to_owned());
     }
 
-    /// The dead-letter topic, once something has gone there.
+    /// Returns the dead-letter topic once it has been written to.
     pub(super) fn dead_letter_topic(&self) -> Option<String> {
         self.0.lock().dead_letter_topic.clone()
     }
 
-    /// Shown while the worker runs and has nothing else to say.
+    /// Sets the notice shown when a running worker has no other message.
     pub(super) fn set_notice(&self, notice: String) {
         self.0.lock().notice = Some(notice);
     }
@@ -125,13 +124,13 @@ impl StatusBoard {
         self.0.lock().group_warning = warning;
     }
 
-    /// Shows that the brokers do not answer, until what is returned is dropped.
+    /// Reports unresponsive brokers until the returned guard is dropped.
     pub(super) fn show_long_wait(&self) -> LongWait {
         self.0.lock().waits = true;
         LongWait(self.clone())
     }
 
-    /// Shows why the worker waits for its schema registry, or that it no longer does.
+    /// Sets or clears the reason for waiting on the schema registry.
     pub(super) fn set_registry_wait(&self, reason: Option<&str>) {
         let mut board = self.0.lock();
         if let Some(reason) = reason.filter(|_| reason != board.registry_wait.as_deref()) {
@@ -174,7 +173,7 @@ impl StatusBoard {
         entry.counters = counters;
     }
 
-    /// Where an input partition goes on.
+    /// Records the next offset of an input partition.
     pub(super) fn set_position(&self, topic: &str, partition: i32, position: i64) {
         for entry in self.0.lock().tasks.values_mut() {
             if let Some(known) = entry.inputs.get_mut(&(topic.to_owned(), partition)) {

@@ -1,27 +1,29 @@
-//! How much of its configured size the cache may use.
+//! Adaptive limit on the cache size.
 //!
-//! The steps behind the cache run when it is flushed, within a transaction. If they are slow, a full cache outlasts the transaction's
-//! timeout, and would do so again in each session.
+//! Steps downstream of the cache run during a flush, inside a transaction. If they are slow,
+//! flushing a full cache would exceed the transaction timeout in every session.
 
 use std::time::{Duration, Instant};
 
-/// A flush may take so long, and so may all together that delay one commit.
+/// Time budget for one flush, and for all flushes that delay one commit.
 const LONGEST_FLUSH: Duration = Duration::from_secs(2);
-/// After so long without a slow flush the cache is doubled.
+/// The limit doubles after this long without a slow flush.
 const RECOVERY: Duration = Duration::from_secs(60);
-/// They leave 2 kB of a cache of 2 GiB.
+/// Reduces a 2 GiB cache to 2 kB.
 const MAX_HALVINGS: u32 = 20;
 
 #[derive(Debug, Default)]
 pub(super) struct CacheLimit {
     halvings: u32,
     changed: Option<Instant>,
-    /// When a commit was due, and how long the flushes that delay it have taken since the last halving.
+    /// When a commit was due, and how long the flushes that delay it have taken since the last
+    /// halving.
     flushing: Option<(Instant, Duration)>,
 }
 
 impl CacheLimit {
-    /// Slow flushes halve the cache until they would have been quick. `due` is the time of the next commit.
+    /// Halves the limit until a slow flush would have fit the budget. `due` is the next commit
+    /// time.
     pub(super) fn note_flush(&mut self, took: Duration, due: Instant, now: Instant) {
         let earlier = self.flushing.take().filter(|(delayed, _)| *delayed == due);
         let took = took + earlier.map_or(Duration::ZERO, |(_, earlier)| earlier);

@@ -1,6 +1,6 @@
-//! Writes changelogs, and asks the brokers where they end and whether they have lost records.
+//! Writes changelogs, and queries their end offsets and truncation.
 //!
-//! Reads the committed records of changelogs into the states of tasks. The next records are fetched while these are applied.
+//! Applies committed changelog records to task state, prefetching the next batch.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,17 +20,16 @@ use crate::store::epochs::UNKNOWN;
 use crate::task::{Output, Restoring, Task, store_specs};
 use crate::topology::Guarantee;
 
-/// Records of one poll.
 const POLL_RECORDS: usize = 5_000;
-/// What a feed has fetched and not applied.
+/// Maximum bytes fetched but not applied.
 const FETCHED_BYTES: usize = 16 * 1024 * 1024;
-/// What it fetches of one changelog at a time.
+/// Fetch size per changelog partition.
 const PARTITION_FETCH_BYTES: u32 = 4 * 1024 * 1024;
-/// What it has applied and not written, if the worker's cache is that large. Each write is a table that the engine has to merge with the
-/// others.
+/// Maximum bytes applied but not written, capped by the worker's cache size. Each write creates a
+/// table that the engine must compact.
 const MAX_UNWRITTEN_BYTES: u64 = 64 * 1024 * 1024;
 
-/// A task with its changelogs, one a store.
+/// A task and the changelog of each of its stores.
 #[derive(Debug)]
 pub(super) struct Reading {
     pub task: Restoring,
@@ -47,7 +46,7 @@ pub(super) struct Changelog {
 }
 
 impl Reading {
-    /// Offsets between the state and the ends.
+    /// Returns the number of offsets left to read.
     pub(super) fn lag(&self) -> i64 {
         let stores = self.changelogs.iter().enumerate();
         stores.map(|(store, log)| (log.end - self.task.next_offset(store)).max(0)).sum()
@@ -62,7 +61,7 @@ pub(super) struct Feed {
 }
 
 impl Workshop {
-    /// Writes claims and returns their offsets. What the tasks' earlier owners write from now on does not count.
+    /// Writes claims and returns their offsets. Later writes by previous owners are ignored.
     pub(super) fn write_claims(
         &self,
         sender: &mut Sender,
@@ -75,7 +74,8 @@ impl Workshop {
         Ok(written.iter().map(|claim| claim.offset).collect())
     }
 
-    /// Writes the records of commits and returns their offsets. That of each changelog's last record is known.
+    /// Writes commit records and returns their offsets. The last offset of each changelog is always
+    /// known.
     pub(super) fn write_changelogs(
         &self,
         sender: &mut Sender,
@@ -85,8 +85,8 @@ impl Workshop {
         let mut written = self.wait(sender.write_changelogs(outputs, guarantee))??;
         let changelogs =
             written.chunk_by_mut(|a, b| (a.partition, &a.topic) == (b.partition, &b.topic));
-        // The broker knew the batch already (the answer to a first attempt was lost), and does not say where it is. At the end, unless
-        // somebody else has written: the task notices that.
+        // The broker deduplicated a retried batch and returned no offset. Assume that it is at the
+        // end. The task detects if another worker has written.
         for last in changelogs.filter_map(<[_]>::last_mut).filter(|last| last.offset < 0) {
             let id = TopicPartition::new(last.topic.clone(), last.partition);
             for (_, end) in self.ends(&BTreeMap::from([(id, ())]))? {
@@ -96,7 +96,7 @@ impl Workshop {
         Ok(written.iter().map(|record| record.offset).collect())
     }
 
-    /// The ends of changelogs.
+    /// Returns the changelogs' end offsets.
     pub(super) fn ends<T>(
         &self,
         changelogs: &BTreeMap<TopicPartition, T>,
@@ -109,8 +109,9 @@ impl Workshop {
         listed.into_iter().map(|(id, listed)| Ok((id, listed?))).collect()
     }
 
-    /// Whether a changelog lacks records that the local state includes: the state's position in it is an offset, and the leader epoch of
-    /// the record before. The changelog may have others at their offsets by now: those have a higher epoch.
+    /// Returns whether a changelog has lost records that the local state includes. The state's
+    /// position is an offset and the preceding record's leader epoch. Replacement records have a
+    /// higher epoch.
     pub(super) fn has_lost(
         &self,
         id: &TopicPartition,
@@ -134,8 +135,8 @@ impl Workshop {
         }
     }
 
-    /// Asks for the leader epochs under which the tasks are about to write to their changelogs. Without an answer they keep those that they
-    /// know.
+    /// Refreshes the changelogs' leader epochs before writing. Keeps the known epochs if there is
+    /// no response.
     pub(super) fn note_epochs(&self, mut tasks: Vec<&mut Task>) -> Result<(), SessionError> {
         let mut changelogs = BTreeMap::new();
         for (i, task) in tasks.iter().enumerate() {
@@ -161,7 +162,8 @@ impl Workshop {
         Ok(())
     }
 
-    /// Asks where the tasks' changelogs end, and deals with states that cannot simply read on: those that are ahead, or too old.
+    /// Fetches the changelog end offsets, and handles state that is ahead of them or too old to
+    /// resume.
     pub(super) fn begin_reading(
         &self,
         tasks: Vec<Restoring>,
@@ -198,7 +200,8 @@ impl Workshop {
         tasks.into_iter().map(begin).collect()
     }
 
-    /// A feed of the changelogs for which `is_wanted` holds, given the offset from which each is to be read.
+    /// A feed of the changelogs for which `is_wanted` holds, given the offset from which each is to
+    /// be read.
     pub(super) fn open_feed(
         &self,
         tasks: &[Reading],
@@ -210,7 +213,8 @@ impl Workshop {
                 let next = task.next_offset(store);
                 if is_wanted(log, next) {
                     places.insert(log.id.clone(), (index, store));
-                    // With the epoch, the consumer notices if the changelog loses records before the first one comes.
+                    // With the epoch, the consumer notices if the changelog loses records before
+                    // the first one comes.
                     let epoch = if next == 0 { UNKNOWN } else { task.position(store).1 };
                     starts.push((&log.id, next, epoch));
                 }
@@ -269,7 +273,8 @@ impl Feed {
         Ok(())
     }
 
-    /// The consumer goes back where a changelog has lost records. No record shows that if those in their place were aborted.
+    /// Detects truncation from consumer rewinds. No record reveals it if the replacements were
+    /// aborted.
     fn note_truncations(&self, tasks: &mut [Reading]) {
         for (id, &(index, store)) in &self.places {
             if let Some(Reading { task, .. }) = tasks.get_mut(index)
@@ -282,7 +287,7 @@ impl Feed {
     }
 }
 
-/// Has the task with the most rows in memory write them, if all together have too many.
+/// Flushes the task with the most buffered rows if the total exceeds the limit.
 pub(super) fn limit_memory(tasks: &mut [Reading]) -> Result<(), SessionError> {
     let bytes = |of: &Reading| of.task.unwritten_bytes() as u64;
     let is_alone = tasks.len() == 1;

@@ -1,6 +1,6 @@
-//! Carries out the steps of a commit.
+//! Executes the steps of a commit.
 //!
-//! Input offsets: where each partition begins, and up to where it is processed.
+//! Start positions and processed offsets of input partitions.
 
 use std::time::Instant;
 
@@ -12,13 +12,13 @@ use super::thread::{Session, StreamThread};
 use crate::task::{Committer, Step};
 use crate::topology::Guarantee;
 
-/// Who says where a partition is read from.
+/// Source of a partition's start position.
 enum Start {
-    /// The state: from this offset, behind a record of this leader epoch.
+    /// The state's offset, and the leader epoch of the preceding record.
     State(i64, i32),
-    /// The group; if it says nothing, the partition is read from its beginning.
+    /// The group's committed offset, or the beginning if there is none.
     Group,
-    /// Nobody: its topic was made anew.
+    /// The beginning, because the topic was recreated.
     Beginning,
 }
 
@@ -77,7 +77,7 @@ impl StreamThread {
         Ok(())
     }
 
-    /// The local stores include all that was processed.
+    /// Records that the local stores include all processed input.
     fn note_commit(&self, session: &mut Session) {
         for task in session.tasks.tasks.values() {
             self.workshop.board.task_running(task.id(), task.counters());
@@ -87,8 +87,8 @@ impl StreamThread {
         session.dead_letters.committed();
     }
 
-    /// Offsets that have not moved are sent too if their task has done anything: the group has to confirm that the task is still
-    /// this worker's.
+    /// Includes the unchanged offsets of any task that did work, so that the group confirms
+    /// ownership.
     fn send_offsets(&self, session: &mut Session) -> Result<(), SessionError> {
         let mut offsets = session.uncommitted.clone();
         let known = |id| session.processed.get_key_value(id);
@@ -104,14 +104,14 @@ impl StreamThread {
         }
         let offsets: Vec<_> = offsets.into_iter().collect();
         self.workshop.wait(session.sender.send_offsets(&offsets, &group))??;
-        // A transaction names the topics of its offsets and cannot give their ids. If the names still belong to the topics of the plan
-        // after the group has taken the offsets, it has taken them for those topics.
+        // Transactional offset commits identify topics only by name. Check afterwards that the
+        // names still refer to the planned topics.
         let topics = offsets.into_iter().map(|(id, _)| id.topic);
         let missing = self.workshop.check_topic_ids(&session.plan, topics)?;
         missing.map_or(Ok(()), |error| Err(ClientError::Api(error).into()))
     }
 
-    /// The group has taken the offsets that were uncommitted.
+    /// Marks the pending offsets as committed.
     fn note_offsets(&self, session: &mut Session) {
         for id in session.uncommitted.keys() {
             self.carried.lock().new_topics.committed(id, session.plan.topic_id(&id.topic));
@@ -120,21 +120,21 @@ impl StreamThread {
         session.purge.start(&self.workshop.runtime, &self.workshop.admin);
     }
 
-    /// Commits to the group what the state includes. What fails is tried again, also when no more input comes: others
-    /// judge by it how far the app is.
+    /// Commits the state's offsets to the group. Retries even without new input, since lag
+    /// monitoring depends on them.
     fn commit_offsets(&self, session: &mut Session) -> Result<(), SessionError> {
         if session.uncommitted.is_empty() || !session.consumer.is_member() {
             return Ok(());
         }
-        // The tasks have read the topics of the plan, and not what may have their names by now.
+        // Use the planned topic ids, in case a topic has been recreated.
         let offsets: Vec<(TopicPartition, Uuid, i64)> = session
             .uncommitted
             .iter()
             .map(|(id, next)| (id.clone(), session.plan.topic_id(&id.topic), *next))
             .collect();
         match self.workshop.wait(session.consumer.commit_with_topic_ids(&offsets))? {
-            // Whoever is assigned the partitions commits where their state is; a new owner of a stateless task sends
-            // again what its readers recognise.
+            // The new owner commits its state's position. For a stateless task, it resends records
+            // that readers deduplicate.
             Err(CommitError::Rebalanced(error)) => {
                 tracing::info!(%error, "offsets were not committed");
             }
@@ -151,8 +151,8 @@ impl StreamThread {
         Ok(())
     }
 
-    /// Input goes on where the state says; else where the group says; else, and in a topic that was made anew, at the
-    /// beginning.
+    /// Resumes from the state's position, then the group's offset, then the beginning. Recreated
+    /// topics always start at the beginning.
     pub(super) fn set_positions(
         &self,
         session: &mut Session,
@@ -164,7 +164,8 @@ impl StreamThread {
                 Start::State(next, epoch) => {
                     session.consumer.seek_behind(&id, next, epoch)?;
                     self.begin_at(session, &id, next);
-                    // The commit that wrote the state may have been its writer's last act.
+                    // The previous owner may have crashed before committing this offset to the
+                    // group.
                     session.uncommitted.insert(id, next);
                 }
                 Start::Group => of_group.push(id),
@@ -179,7 +180,7 @@ impl StreamThread {
             let committed = self.workshop.wait(session.consumer.committed(&of_group))??;
             of_group.retain(|id| !committed.iter().any(|(known, _)| known == id));
             for (id, offset) in committed {
-                // With the leader epoch that was committed, which says whether the log is still the same.
+                // Uses the committed leader epoch to detect truncation.
                 session.consumer.seek_to_committed(&id)?;
                 self.begin_at(session, &id, offset);
             }
@@ -191,7 +192,7 @@ impl StreamThread {
             session.consumer.seek(&id, offset)?;
             self.begin_at(session, &id, offset);
             if new.contains(&id) {
-                // It replaces what the group may have of the old topic, before another worker gets the partition.
+                // Overwrite any offset of the old topic before another worker gets the partition.
                 session.uncommitted.insert(id, offset);
             }
         }
@@ -222,9 +223,8 @@ impl StreamThread {
 }
 
 impl Session {
-    /// Notes up to where each input is processed: never past a record that is only queued. Behind the last record there may be what no
-    /// reader is shown: the marker of a transaction, or records of one that was aborted. It is committed too, as others judge by that
-    /// how far the app is.
+    /// Records each input's processed position, never past a queued record. It includes trailing
+    /// transaction markers and aborted records, so that the reported lag is accurate.
     pub(super) fn note_positions(&mut self) {
         for (id, processed) in &mut self.processed {
             let of_task = || self.tasks.of_input(id)?.position(&id.topic, id.partition);

@@ -1,4 +1,4 @@
-//! How a worker is started.
+//! Worker configuration.
 
 use crate::StoreError;
 use crate::topology::Topology;
@@ -9,21 +9,23 @@ use std::sync::Arc;
 /// Settings of a worker.
 #[derive(Clone, Debug)]
 pub struct WorkerConfig {
-    /// `host:port`, several separated by commas.
+    /// Comma-separated `host:port` addresses.
     pub bootstrap: String,
     /// Kafka's `application.id`: the consumer group, and the prefix of internal topics.
     pub application_id: String,
-    /// Where state is kept (`state.dir`), for this worker alone. What is lost is read from the changelogs again.
+    /// State directory (`state.dir`), exclusive to this worker. Missing state is restored from the
+    /// changelogs.
     pub state_dir: PathBuf,
     pub topology: Arc<Topology>,
-    /// `commit.interval.ms`: the most that is processed again after a crash. With transactions, readers wait so long for results,
-    /// and a minute is the most; 100 ms in a worker that changes to them by itself. [`Topology::default_commit_interval_ms`] suits most apps.
+    /// `commit.interval.ms`, which bounds reprocessing after a crash. With transactions it also
+    /// delays results, and is capped at one minute, or at 100 ms if the worker enabled them
+    /// automatically. [`Topology::default_commit_interval_ms`] suits most apps.
     pub commit_interval_ms: u64,
-    /// Where `/livez`, `/readyz`, `/metrics` and `/status` are served, if they are.
+    /// Optional address for `/livez`, `/readyz`, `/metrics` and `/status`.
     pub admin_listen: Option<SocketAddr>,
 }
 
-/// Why a worker does not start.
+/// An error starting a worker.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     #[error(transparent)]

@@ -1,5 +1,5 @@
-//! Records that could not be processed, and results that their topic does not take: written, with the reason in
-//! headers, to the dead-letter topic. The position behind them is committed only after that.
+//! Writes failed records and rejected results to the dead-letter topic, with the reason in headers.
+//! Their offsets are committed only afterwards.
 
 use super::error::SessionError;
 use super::letter::Letter;
@@ -9,13 +9,13 @@ use crate::topology::Topology;
 use client::{Admin, ApiError, NewTopic};
 use protocol::{ErrorCode, Str};
 
-/// The topic of an app that names none: the application id, and this.
+/// Appended to the application id to form the default topic name.
 const DEFAULT_SUFFIX: &str = "-dead-letters";
 
 #[derive(Debug)]
 pub(super) struct DeadLetters {
     pub(super) topic: Str,
-    /// The topic is there. One that the app does not name is made when it is needed.
+    /// Whether the topic exists. The default topic is created on demand.
     is_there: bool,
     logged: usize,
 }
@@ -29,17 +29,17 @@ impl DeadLetters {
         DeadLetters { topic, is_there: named.is_some(), logged: 0 }
     }
 
-    /// Begins to log again.
+    /// Resets the log limit.
     pub(super) fn committed(&mut self) {
         self.logged = 0;
     }
 
-    /// Logs failures that get no letter.
+    /// Logs failures that are not dead-lettered.
     pub(super) fn skip(&mut self, failures: Vec<Failure>) {
         failures.into_iter().for_each(|failure| failure.skip(&mut self.logged));
     }
 
-    /// Writes a letter for each failure, and waits until all are written.
+    /// Writes a dead letter for each failure and waits for acknowledgement.
     pub(super) async fn write(
         &mut self,
         admin: &Admin,
@@ -86,7 +86,7 @@ impl DeadLetters {
     }
 }
 
-/// Writes letters until their topic has taken each of them in some form.
+/// Retries rejected dead letters in reduced forms until all are accepted.
 async fn write(sender: &mut Sender, mut letters: Vec<Letter>) -> Result<(), SessionError> {
     if let Some(transactions) = sender.transactions() {
         let next_form = |letter: Letter| {

@@ -1,15 +1,14 @@
-//! Results that a producer has taken, until it is known what became of them.
+//! Tracks in-flight results until they are acknowledged or fail.
 
 use super::results::{Causes, Results};
 use crate::Input;
 use client::{Deliveries, ProduceError, ProducerRecord};
 use std::collections::VecDeque;
 
-/// Results that are remembered before the oldest are waited for.
+/// Maximum in-flight results before waiting for the oldest.
 const MAX_RECORDS: usize = 100_000;
 const MAX_BYTES: usize = 64 * 1024 * 1024;
 
-/// Which results are waited for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Wait {
     ForAll,
@@ -17,10 +16,10 @@ pub(super) enum Wait {
     ForRoom,
 }
 
-/// A result that was not written: why not, what was kept of it, and its input.
+/// A failed result: the error, its retained data and its input.
 pub(super) type Failed<T> = (ProduceError, T, Input);
 
-/// The records that a producer has taken in a row, with the number of the first among their results.
+/// Consecutive records accepted by the producer, with the index of the first.
 pub(super) type Run = (usize, Deliveries);
 
 /// Results that were sent together.
@@ -32,7 +31,7 @@ struct Part<T> {
     bytes: usize,
 }
 
-/// Keeps a `T` of each result, for the case that it fails.
+/// Retains a `T` per result for error handling.
 #[derive(Debug)]
 pub(super) struct Pending<T> {
     parts: VecDeque<Part<T>>,
@@ -45,7 +44,7 @@ impl<T: Clone> Pending<T> {
         Pending { parts: VecDeque::new(), records: 0, bytes: 0 }
     }
 
-    /// Empties `results`, of which the producer has taken `runs`.
+    /// Drains `results`, of which the producer accepted `runs`.
     pub(super) fn push(
         &mut self,
         results: &mut Results,
@@ -59,7 +58,7 @@ impl<T: Clone> Pending<T> {
         self.parts.push_back(Part { runs, kept, causes: results.causes.take(), bytes });
     }
 
-    /// Forgets the oldest results that have ended, and returns those of them that have failed.
+    /// Removes the oldest completed results and returns the failed ones.
     pub(super) async fn take_failed(&mut self, wait: Wait) -> Vec<Failed<T>> {
         let mut failed = Vec::new();
         while let Some(Part { runs, kept, causes, bytes }) = self.parts.front() {

@@ -1,4 +1,4 @@
-//! Why a session ends.
+//! Session errors.
 
 use super::plan::PlanError;
 use crate::store::StoreError;
@@ -9,7 +9,6 @@ use client::{
 };
 use protocol::Str;
 
-/// Why a session ended before it was asked to.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum SessionError {
     #[error("stopped")]
@@ -41,7 +40,7 @@ pub(super) enum SessionError {
     Produce(#[from] ProduceError),
     #[error("writing in a transaction: {0}")]
     Transaction(#[from] TransactionError),
-    /// The session goes on from the last commit.
+    /// The session resumes from the last commit.
     #[error("a topic has rejected a record of the transaction")]
     RefusedInTransaction,
     #[error("{0}; the app stops")]
@@ -78,17 +77,17 @@ pub(super) enum SessionError {
 }
 
 impl SessionError {
-    /// Whether another session would end the same way.
+    /// Returns whether a new session would fail the same way.
     pub(super) fn is_final(&self) -> bool {
         matches!(self, Self::StateRefused(_) | Self::Record(_) | Self::TwoSchemas(_))
     }
 
-    /// Whether another producer has taken the worker's transactional id, or its transaction has timed out.
+    /// Returns whether the producer was fenced or its transaction timed out.
     pub(super) fn is_fenced(&self) -> bool {
         matches!(self, Self::Transaction(TransactionError::Fenced(_)))
     }
 
-    /// What it means that a changelog record was not written.
+    /// Classifies a failed changelog write.
     pub(super) fn of_changelog(error: ProduceError) -> SessionError {
         if error.is_about_record() { Self::StateRefused(error) } else { Self::Produce(error) }
     }

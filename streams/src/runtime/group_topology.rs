@@ -1,4 +1,4 @@
-//! A topology and its tasks as the coordinator of a streams group knows them. No I/O.
+//! Describes a topology and its tasks for the streams group coordinator. No I/O.
 
 use crate::task::store_specs;
 use crate::topology::{InternalTopicKind, Subtopology, TaskId, Topic, Topology};
@@ -8,8 +8,8 @@ use protocol::messages::streams_group_heartbeat_request::{
 };
 use std::collections::BTreeMap;
 
-/// The worker has made the internal topics. It names the partitions that repartition topics have (`inputs`), since they keep them when a
-/// source grows.
+/// Reports the actual partition counts (`inputs`) of the repartition topics that the worker
+/// created, since they do not grow with a source.
 pub(super) fn describe(
     topology: &Topology,
     application_id: &str,
@@ -52,7 +52,7 @@ pub(super) fn describe(
     request::Topology { epoch: 0, subtopologies: with_input.map(describe).collect() }
 }
 
-/// The coordinator creates it anew if it is deleted.
+/// The coordinator recreates the topic if it is deleted.
 fn internal(name: Str, kind: InternalTopicKind) -> TopicInfo {
     let config = |(key, value): (&'static str, &'static str)| KeyValue {
         key: key.into(),

@@ -1,7 +1,8 @@
-//! When a worker whose app has chosen no guarantee changes to transactions.
+//! Enables transactions automatically when the app sets no guarantee.
 //!
-//! State needs them: brokers compact by the records of an unfinished commit, or of a worker that was replaced, unless those are in a
-//! transaction. So the worker changes before it opens its first task, and does without only while the group or the brokers rule them out.
+//! State needs transactions. Without them, records from an unfinished commit or a zombie worker can
+//! supersede valid ones during compaction. The worker therefore enables them before opening its
+//! first task, unless the group or the brokers prevent it.
 //!
 //! Workers of release 0.1 in the group, which read aborted changelog records as state.
 //!
@@ -24,28 +25,29 @@ use super::transactions::Transactions;
 use crate::topology::{Guarantee, TRANSACTIONAL_COMMIT_INTERVAL_MS};
 use crate::{Failure, Input, Output};
 
-/// Brokers may get transactions without a rebalance.
+/// Transactions may become available without a rebalance.
 const CHECK_INTERVAL: Duration = Duration::from_secs(30);
-/// Ends a worker's name in its group, by which others tell it from a worker of release 0.1.
+/// Member name suffix that distinguishes a worker from those of release 0.1.
 pub(super) const NAME_SUFFIX: &str = "-2";
 const LINGER_MS: u32 = 5;
 const BATCH_BYTES: usize = 128 * 1024;
-/// Longest record before compression. What the broker takes after it, the topic decides (`max.message.bytes`).
+/// Maximum uncompressed record size. The topic's `max.message.bytes` limits the compressed size.
 const MAX_RECORD_BYTES: usize = 16 * 1024 * 1024;
-/// How much longer than the commit interval a transaction may take. Readers wait so long for one that a lost worker has left open.
+/// Transaction timeout beyond the commit interval. A crashed worker blocks readers for this long.
 const TRANSACTION_GRACE: Duration = Duration::from_secs(10);
 /// Brokers limit the timeout of a transaction (`transaction.max.timeout.ms`).
 const MAX_TRANSACTION_INTERVAL: Duration = Duration::from_secs(60);
-/// The default of that limit.
+/// Default of `transaction.max.timeout.ms`.
 const MAX_TRANSACTION_TIMEOUT: Duration = Duration::from_secs(900);
 
-/// Such a name ends with a checksum of eight digits.
+/// Names from release 0.1 end with an eight-digit checksum.
 fn is_of_first_release(name: &str) -> bool {
     name.rsplit_once('-').is_some_and(|(_, last)| last.len() == 8)
 }
 
 impl StreamThread {
-    /// Called at each assignment, before tasks are opened. Brokers that gave no transactions before are not waited for again.
+    /// Called on each assignment, before opening tasks. Does not block if an earlier attempt
+    /// failed.
     pub(super) fn choose_guarantee(&self, session: &mut Session) -> Result<(), SessionError> {
         if self.workshop.topology.guarantee().is_none()
             && !self.workshop.topology.stores().is_empty()
@@ -84,7 +86,8 @@ impl StreamThread {
         Ok(())
     }
 
-    /// Asks the brokers for transactions if the state needs them. Returns the worker of release 0.1 that rules them out.
+    /// Tries to enable transactions if the state needs them. Returns any 0.1 worker that prevents
+    /// it.
     fn try_transactions(&self, session: &mut Session) -> Result<Option<String>, SessionError> {
         session.guarantee_checked = Instant::now();
         if session.sender.guarantee() == Guarantee::ExactlyOnceV2
@@ -124,7 +127,7 @@ impl StreamThread {
         Ok(())
     }
 
-    /// For a task that cannot run without them.
+    /// Enables transactions for a task that requires them.
     pub(super) fn change_to_transactions(
         &self,
         session: &mut Session,
@@ -137,7 +140,7 @@ impl StreamThread {
         Ok(())
     }
 
-    /// Commits what was done so far. The tasks go on as they are.
+    /// Commits pending work and leaves the tasks running.
     fn commit_before_change(
         &self,
         session: &mut Session,
@@ -165,7 +168,8 @@ impl StreamThread {
         Ok(self.members_of_first_release().await?.pop())
     }
 
-    /// The name under which the last worker in this state directory may still be in a classic group.
+    /// The name under which the last worker in this state directory may still be in a classic
+    /// group.
     pub(super) fn previous_name(&self) -> Result<String, SessionError> {
         let names = self.workshop.wait(self.members_of_first_release())?.unwrap_or_default();
         let old = self.instance_id.strip_suffix(NAME_SUFFIX);
@@ -173,7 +177,7 @@ impl StreamThread {
         Ok(found.unwrap_or_else(|| self.instance_id.clone()))
     }
 
-    /// Shows whether such a worker has joined although this one uses transactions.
+    /// Warns if a 0.1 worker has joined while this one uses transactions.
     pub(super) fn show_first_release(&self) -> Result<(), SessionError> {
         let Ok(name) = self.workshop.wait(self.member_of_first_release())? else { return Ok(()) };
         let warning = name.map(|name| {
@@ -192,7 +196,7 @@ impl StreamThread {
     pub(super) fn commit_interval(&self, guarantee: Guarantee) -> Duration {
         match guarantee {
             Guarantee::AtLeastOnce => self.commit_interval,
-            // The interval was chosen for a worker whose readers do not wait for its commits.
+            // The interval was configured without transactions, when commits do not delay readers.
             Guarantee::ExactlyOnceV2 if self.workshop.topology.initial_guarantee() != guarantee => {
                 self.commit_interval.min(Duration::from_millis(TRANSACTIONAL_COMMIT_INTERVAL_MS))
             }
@@ -206,7 +210,8 @@ impl StreamThread {
         first.saturating_mul(factor).min(MAX_TRANSACTION_TIMEOUT)
     }
 
-    /// Called when a session has failed. An app that has not asked for transactions may have steps that take longer than their timeout.
+    /// Raises the transaction timeout after a failed session. An app that did not request
+    /// transactions may have slower steps than it allows.
     pub(super) fn raise_timeout(&self, sender: &Sender) {
         let timeout = self.transaction_timeout();
         if self.workshop.topology.guarantee().is_none()
@@ -219,7 +224,7 @@ impl StreamThread {
         }
     }
 
-    /// Takes the last doubling back if the brokers do not allow it.
+    /// Reverts the last doubling if the brokers reject it.
     fn lower_timeout(&self, error: &TransactionError) {
         if let TransactionError::Fatal(TransactionCause::Client(error)) = error
             && error.code() == Some(ErrorCode::INVALID_TRANSACTION_TIMEOUT)
@@ -236,7 +241,8 @@ impl StreamThread {
         identity
     }
 
-    /// A sender for the guarantee in use. With transactions, it ends the one that this worker may have left open.
+    /// Creates a sender for the current guarantee, ending any transaction that this worker left
+    /// open.
     pub(super) fn new_sender(&self, plan: &Plan, lease: Lease) -> Result<Sender, SessionError> {
         let client = &self.workshop.client;
         let writer = match self.workshop.board.guarantee() {
@@ -255,7 +261,7 @@ impl StreamThread {
     }
 
     pub(super) fn sender_with(&self, plan: &Plan, writer: Writer) -> Sender {
-        // It needs no lease: readers of changelogs recognise what comes too late.
+        // No lease is needed, because changelog readers ignore stale writes.
         Sender::new(writer, Producer::until_failure(&self.workshop.client, producer_config(plan)))
     }
 }
@@ -282,7 +288,7 @@ pub(super) fn record(output: Output) -> ProducerRecord {
     }
 }
 
-/// The failure of an input whose result `topic` refuses.
+/// Builds the failure for an input whose result `topic` rejected.
 pub(super) fn refused(topic: &Str, of: &Input, error: &ProduceError) -> Failure {
     let message = format!("the topic `{topic}` rejected its result: {error}");
     Failure { step: topic.clone(), message, input: of.clone() }

@@ -1,4 +1,4 @@
-//! Makes the repartition topics, the changelogs and the dead-letter topic, and checks those that are there.
+//! Creates and validates repartition, changelog and dead-letter topics.
 
 use super::limits;
 use super::partitions::Counts;
@@ -8,7 +8,7 @@ use client::{Admin, ClientError, NewTopic};
 use protocol::{ErrorCode, Str, Uuid};
 use std::collections::BTreeMap;
 
-/// `known` has the users' topics, and gets the internal ones.
+/// Adds the internal topics to `known`, which holds the user topics.
 pub(super) async fn make(
     admin: &Admin,
     topology: &Topology,
@@ -29,14 +29,14 @@ pub(super) async fn make(
     let names: Vec<String> = missing.iter().map(|topic| topic.name.clone()).collect();
     create(admin, missing).await?;
     describe_made(admin, &names, known).await?;
-    // Another worker may have made them, with other numbers of partitions.
+    // Another worker may have created them with different partition counts.
     check(topology, application_id, known)?;
     let internal: Vec<String> = wanted.iter().map(|topic| topic.name.to_string()).collect();
     limits::raise(admin, &internal, max_record_bytes).await?;
     Ok(())
 }
 
-/// Whether the topics that are `known` have numbers of partitions with which the app can run.
+/// Validates the partition counts of the `known` topics.
 pub(super) fn check(
     topology: &Topology,
     application_id: &str,
@@ -47,7 +47,7 @@ pub(super) fn check(
     wanted.iter().try_for_each(|topic| check_partitions(topic, known))
 }
 
-/// `known`, and as if they were there, the repartition topics whose number of partitions the app has chosen.
+/// Returns `known` plus the repartition topics that have an explicit partition count.
 fn with_chosen(
     topology: &Topology,
     application_id: &str,
@@ -99,7 +99,7 @@ fn internal_topics(
     Ok(by_name.into_values().collect())
 }
 
-/// Makes the internal topics known that are there.
+/// Adds the existing internal topics to the known ones.
 async fn describe_internal(
     admin: &Admin,
     topology: &Topology,
@@ -133,13 +133,13 @@ async fn create(admin: &Admin, topics: Vec<NewTopic>) -> Result<(), PlanError> {
     Ok(())
 }
 
-/// A new topic reaches the metadata a little later than its making is acknowledged.
+/// Polls for new topics, since metadata lags the creation response.
 async fn describe_made(
     admin: &Admin,
     names: &[String],
     known: &mut Known,
 ) -> Result<(), PlanError> {
-    /// Looks before the session is given up (and begun anew).
+    /// Attempts before the session is restarted.
     const LOOKS: u32 = 50;
     for _ in 0..LOOKS {
         let described = admin.describe_topics(names).await?;

@@ -1,4 +1,4 @@
-//! How far behind the worker is.
+//! Input lag tracking.
 
 use super::board::StatusBoard;
 use client::{Admin, ClientError, OffsetSpec, TopicPartition};
@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// Keeps the ends of the worker's input partitions on the board.
+/// Publishes the end offsets of the worker's input partitions to the status board.
 pub(super) async fn watch(admin: Admin, board: StatusBoard, stop: CancellationToken) {
     loop {
         tokio::select! {
@@ -34,8 +34,7 @@ pub(super) async fn watch(admin: Admin, board: StatusBoard, stop: CancellationTo
     }
 }
 
-/// What the group has still to read, by partition: committed offset against the end. A partition without a commit
-/// counts from its first record on.
+/// Returns the group's lag by partition. Without a committed offset, lag counts from the log start.
 async fn unread(
     admin: &Admin,
     group: &str,
@@ -66,8 +65,8 @@ async fn unread(
     Ok((ends, unread))
 }
 
-/// Waits until the group has processed and committed everything that there is in `topics`, internal topics
-/// included. Two looks with the same ends: what the first look found processed has no more consequences.
+/// Waits until the group has committed all of `topics`, including internal ones. Two checks must
+/// see the same end offsets, which shows that processing produced no further records.
 pub(super) async fn caught_up(
     admin: &Admin,
     group: &str,

@@ -1,5 +1,4 @@
-//! A dead letter: the record as it was read, with KIP-1034's headers; and what is written in its place where its topic
-//! refuses that.
+//! Dead letters: the original record with KIP-1034 headers, and fallbacks if the topic rejects it.
 
 use super::workshop::now_ms;
 use crate::task::{Failure, Input, Output};
@@ -7,19 +6,17 @@ use bytes::Bytes;
 use client::ProduceError;
 use protocol::{ErrorCode, Str};
 
-/// The timestamp of a record that has the time at which it is sent.
+/// Sentinel that makes the producer use the send time.
 const WHEN_SENT: i64 = -1;
 
 type Headers = Vec<(Str, Option<Bytes>)>;
 
-/// What of the record is in its letter.
+/// How much of the record a dead letter includes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Form {
-    /// Everything.
     Whole,
-    /// Everything but its timestamp.
     Untimed,
-    /// Nothing: the headers say where it is.
+    /// Only headers with the record's location.
     Bare,
 }
 
@@ -27,10 +24,10 @@ enum Form {
 pub(super) struct Letter {
     topic: Str,
     input: Input,
-    /// Headers that say where the record is from, and what is wrong with it.
+    /// Headers with the record's origin and error.
     reasons: Headers,
     form: Form,
-    /// A compacted topic takes nothing without a key: where the record has none, the key is its place.
+    /// Compacted topics require a key, so a keyless record is keyed by its location.
     needs_key: bool,
 }
 
@@ -55,7 +52,6 @@ impl Letter {
         &self.input
     }
 
-    /// The record to send.
     pub(super) fn record(&self) -> Output {
         let Letter { topic, input, reasons, form, needs_key } = self;
         let is_bare = *form == Form::Bare;
@@ -65,19 +61,19 @@ impl Letter {
         Output {
             topic: topic.clone(),
             partition: None,
-            // By default no topic takes what comes from the future.
+            // By default, topics reject future timestamps.
             timestamp_ms: match form {
                 Form::Whole => input.timestamp_ms.min(now_ms()),
                 Form::Untimed | Form::Bare => WHEN_SENT,
             },
             key: input.key.clone().filter(|_| !is_bare).or_else(|| needs_key.then(place)),
-            // Without a value it would remove its key.
+            // A null value would be a tombstone.
             value: input.value.clone().filter(|_| !is_bare).or_else(|| needs_key.then(Bytes::new)),
             headers,
         }
     }
 
-    /// What to write in place of a letter that its topic refuses; `None` when there is nothing left to leave out.
+    /// Returns a reduced form of a rejected dead letter, or `None` if it cannot be reduced further.
     pub(super) fn after_refusal(mut self, error: &ProduceError) -> Option<Letter> {
         let is_about =
             |code| matches!(error, ProduceError::Refused { error, .. } if error.code == code);
@@ -108,7 +104,7 @@ mod tests {
     use client::ApiError;
 
     #[test]
-    fn a_letter_without_key_and_value_does_not_remove_itself_from_a_compacted_topic() {
+    fn empty_dead_letter_is_not_a_tombstone_in_compacted_topic() {
         let input = Input { topic: "lines".into(), ..Input::default() };
         let failure = Failure { step: "reading".into(), message: "no value".to_owned(), input };
         let letter = Letter::new("letters".into(), failure);

@@ -1,21 +1,21 @@
-//! What the topics that a session writes take: how large records may be (`max.message.bytes`), and how far in the future or
-//! the past (`message.timestamp.after.max.ms`, `message.timestamp.before.max.ms`).
+//! Output topic limits on record size (`max.message.bytes`) and timestamps
+//! (`message.timestamp.after.max.ms`, `message.timestamp.before.max.ms`).
 
 use client::{Admin, ClientError, ConfigOp, TopicConfigs};
 
 const MAX_MESSAGE_BYTES: &str = "max.message.bytes";
 const MAX_TIMESTAMP_DIFFERENCES: [&str; 2] =
     ["message.timestamp.after.max.ms", "message.timestamp.before.max.ms"];
-/// Room in an internal topic's batch beside the record: headers, which hold the positions of a commit.
+/// Allowance in an internal topic's batch for headers, which hold commit positions.
 const ROOM_FOR_HEADERS: usize = 1024 * 1024;
 
-/// The config of internal topics that lets them take records of `max_record_bytes`.
+/// Returns the internal topic config that allows records of `max_record_bytes`.
 pub(super) fn internal(max_record_bytes: usize) -> (&'static str, String) {
     (MAX_MESSAGE_BYTES, (max_record_bytes + ROOM_FOR_HEADERS).to_string())
 }
 
-/// Raises the limits of internal topics: those that were made for smaller records, and those of timestamps, since what an
-/// input topic has taken must not be refused later. Brokers before Kafka 3.6 do not know the latter, and have no limit.
+/// Raises the size and timestamp limits of internal topics, which must accept anything that an
+/// input topic did. Brokers before Kafka 3.6 lack these timestamp configs and have no limit.
 pub(super) async fn raise(
     admin: &Admin,
     internal_topics: &[String],
@@ -37,7 +37,7 @@ pub(super) async fn raise(
             continue;
         }
         tracing::info!(topic, ?changes, "raising the limits of an internal topic");
-        // Somebody else may have to do it; other records work all the same.
+        // An administrator may have to raise the limits. Records within them still work.
         if let Err(error) = admin.alter_topic_configs(&topic, changes).await {
             tracing::warn!(topic, %error, "cannot raise the topic's limits: some records will be rejected");
         }
@@ -45,7 +45,7 @@ pub(super) async fn raise(
     Ok(())
 }
 
-/// How long each of `topics` keeps a tombstone; `None` where it does not say.
+/// Returns each topic's tombstone retention, or `None` if unknown.
 pub(super) async fn delete_retentions_ms(
     admin: &Admin,
     topics: &[String],
@@ -58,7 +58,7 @@ fn limit(configs: &TopicConfigs, key: &str) -> Option<u64> {
     configs.iter().find(|entry| entry.name == key)?.value.as_ref()?.parse().ok()
 }
 
-/// The longest batch, before compression, that all of `topics` take whatever is in it.
+/// Returns the largest uncompressed batch that all `topics` accept regardless of content.
 pub(super) async fn smallest_batch(admin: &Admin, topics: &[String]) -> Result<usize, ClientError> {
     if topics.is_empty() {
         return Ok(usize::MAX);
@@ -66,6 +66,6 @@ pub(super) async fn smallest_batch(admin: &Admin, topics: &[String]) -> Result<u
     let described = admin.describe_topic_configs(topics).await?;
     let limits = described.into_iter().filter_map(|(_, c)| limit(&c.ok()?, MAX_MESSAGE_BYTES));
     let smallest = limits.min().and_then(|limit| usize::try_from(limit).ok());
-    // What cannot be compressed grows a little.
+    // Incompressible data grows slightly.
     Ok(smallest.map_or(usize::MAX, |limit| limit - limit / 64))
 }

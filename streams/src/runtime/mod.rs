@@ -1,23 +1,25 @@
-//! The worker: tasks of one application, driven by a thread of their own, as a member of a classic or a streams group.
+//! The worker, which runs an application's tasks on a dedicated thread as a member of a classic or
+//! streams group.
 //!
 //! * [`Worker`], [`WorkerHandle`]: start, status, stop.
 //! * `thread`: sessions and their poll → process → commit loop; `error`: why a session ends.
 //! * `polled`, `process`, `commit`: the steps of that loop.
-//! * `rebalance`, `assignment`, `group_topology`: group membership, and opening and closing `tasks`.
+//! * `rebalance`, `assignment`, `group_topology`: group membership, and opening and closing
+//!   `tasks`.
 //! * `workshop`: resources that tasks share, including global tables, schemas and queries.
 //! * `restoring`, `changelogs`, `background`: state restoration and standby tasks.
-//! * `plan`: topics that must be there; `internal_topics`: those that are made; `partitions`: with how many partitions;
-//!   `partition_check`: whether the numbers fit, before a worker starts.
+//! * `plan`: required topics; `internal_topics`: topic creation; `partitions`: partition counts;
+//!   `partition_check`: their validation before startup.
 //! * `purge`: deletes consumed records from repartition topics.
 //! * `results`, `sender`, `plain`, `transactions`, `deliveries`: sending task output.
 //! * `refusals`, `dead_letters`, `letter`, `limits`: rejected records and size limits.
 //! * `guarantee`, `attempt`: choosing producers and switching to transactions.
 //! * `new_topics`: input topics that were recreated.
-//! * `status`, `board`, `admin_http`: what the worker shows of itself; `lag`: how far behind it is.
+//! * `status`, `board`, `admin_http`: status reporting; `lag`: input lag.
 //!
-//! The loop runs on a thread of its own, since state stores may block; what is asynchronous it waits for on the
-//! runtime that started it. Whatever fails there ends the *session* (tasks are abandoned, never half committed), is
-//! shown in the status, and is tried anew after a pause.
+//! The loop has a dedicated thread because state stores may block, and runs async work on the
+//! runtime that started it. Any failure ends the *session*: tasks are abandoned without a partial
+//! commit, the status reports the error, and a new session starts after a backoff.
 
 mod admin_http;
 mod assignment;

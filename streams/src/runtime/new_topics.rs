@@ -1,46 +1,49 @@
-//! Inputs that were made anew while this worker read them: offsets that it has committed to the group may be the old topics'.
+//! Tracks input topics recreated during processing, whose committed offsets may refer to the old
+//! topic.
 //!
-//! That holds only for partitions which it has had ever since. Of any other, the group may know how far another worker has read the new topic.
+//! This applies only to partitions that the worker has owned continuously. For the rest, another
+//! worker may have committed offsets for the new topic.
 
 use client::TopicPartition;
 use protocol::Uuid;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-/// A worker that is so long between two sessions may lose its partitions to others without knowing.
+/// A gap this long between sessions may let partitions move unnoticed.
 const ABSENT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Default)]
 pub(super) struct NewTopics {
-    /// For each of the worker's partitions, the id of the topic that its offset in the group belongs to.
+    /// For each of the worker's partitions, the id of the topic that its offset in the group
+    /// belongs to.
     ids: BTreeMap<TopicPartition, Uuid>,
     absent_since: Option<Instant>,
 }
 
 impl NewTopics {
-    /// The worker begins to read a partition of the topic `topic_id`. Returns whether the group's offset may be of another topic.
+    /// Starts reading a partition of `topic_id`. Returns whether the committed offset may belong to
+    /// another topic.
     pub(super) fn begin(&mut self, id: &TopicPartition, topic_id: Uuid) -> bool {
         *self.ids.entry(id.clone()).or_insert(topic_id) != topic_id
     }
 
-    /// The group has taken an offset of the topic `topic_id`.
     pub(super) fn committed(&mut self, id: &TopicPartition, topic_id: Uuid) {
         self.ids.insert(id.clone(), topic_id);
     }
 
-    /// A session has stopped polling.
+    /// Records that a session stopped polling.
     pub(super) fn stopped(&mut self, now: Instant) {
         self.absent_since.get_or_insert(now);
     }
 
-    /// The worker has got an assignment.
+    /// Records that the worker received an assignment.
     pub(super) fn resumed(&mut self, now: Instant) {
         if self.absent_since.take().is_some_and(|since| now.duration_since(since) > ABSENT) {
             self.ids.clear();
         }
     }
 
-    /// Other workers may read all partitions but these.
+    /// Forgets all partitions except `assigned`.
     pub(super) fn keep(&mut self, assigned: &[TopicPartition]) {
         self.ids.retain(|id, _| assigned.contains(id));
     }
@@ -51,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_partition_is_new_until_its_offset_is_committed_or_another_worker_has_had_it() {
+    fn partition_is_new_until_committed_or_reassigned() {
         let ids = [0, 1, 2, 3].map(|partition| TopicPartition::new("lines", partition));
         let (old, new) = (Uuid([1; 16]), Uuid([2; 16]));
         let mut topics = NewTopics::default();
@@ -64,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn a_partition_is_not_new_after_a_long_absence_however_many_sessions_have_failed() {
+    fn partition_is_not_new_after_long_absence_across_failed_sessions() {
         let (id, start) = (TopicPartition::new("lines", 0), Instant::now());
         let mut topics = NewTopics::default();
         topics.begin(&id, Uuid([1; 16]));

@@ -1,4 +1,4 @@
-//! A worker's check of the numbers of partitions, for whoever wants the answer before a worker is started or stopped.
+//! Validates partition counts before any worker is started or stopped.
 
 use super::internal_topics;
 use super::plan::PlanError;
@@ -7,13 +7,13 @@ use client::{Admin, ClientError};
 use protocol::{Str, Uuid};
 use std::collections::BTreeMap;
 
-/// Topics have numbers of partitions with which an app cannot run.
+/// An error for partition counts that the app cannot run with.
 #[derive(Debug, thiserror::Error)]
 #[error(transparent)]
 pub struct PartitionsError(PlanError);
 
 impl Topology {
-    /// The numbers of partitions of the app's inputs and internal topics, as far as they exist.
+    /// Returns the partition counts of the app's existing input and internal topics.
     pub async fn describe_partitions(
         &self,
         admin: &Admin,
@@ -27,8 +27,8 @@ impl Topology {
         Ok(found.map(|t| (t.name, i32::try_from(t.partitions.len()).unwrap_or(i32::MAX))).collect())
     }
 
-    /// Fails if a worker would refuse topics with these numbers of `partitions`: those that meet in a step with state differ, or an
-    /// internal topic does not fit. Topics that are not given are taken to fit.
+    /// Fails if a stateful step's inputs have different counts in `partitions`, or an internal
+    /// topic has the wrong count. Omitted topics are assumed to be valid.
     pub fn check_partitions(
         &self,
         application_id: &str,

@@ -1,8 +1,9 @@
-//! How many partitions internal topics have. No I/O.
+//! Computes the partition counts of internal topics. No I/O.
 //!
-//! A subtopology has as many tasks as its widest source has partitions. The sources of one with state are *co-partitioned*: they all
-//! have that number, so that a key meets its state. A new repartition topic takes the number of the topics that it is co-partitioned
-//! with, else that of the subtopology which writes it. It keeps it when a source grows, since keys must stay where they are.
+//! A subtopology has one task per partition of its largest source. A stateful subtopology's sources
+//! must be *co-partitioned*, so that each key reaches its state. A new repartition topic takes the
+//! count of its co-partitioned topics, or otherwise of the subtopology that writes it. The count
+//! does not grow with a source, since keys must not move.
 
 use crate::topology::{InternalTopic, InternalTopicKind, Subtopology, Topic, Topology};
 use protocol::Str;
@@ -23,7 +24,7 @@ pub(super) struct Counts<'a> {
 }
 
 impl<'a> Counts<'a> {
-    /// `existing` has the users' topics, and the internal ones that were made already.
+    /// `existing` has the user topics and the internal topics created so far.
     pub(super) fn new(
         topology: &'a Topology,
         application_id: &'a str,
@@ -37,7 +38,7 @@ impl<'a> Counts<'a> {
         open.retain(|t| {
             t.kind == InternalTopicKind::Repartition && !counts.partitions.contains_key(&t.name)
         });
-        // Numbers only grow, and to none that a topic does not have already, so this ends in cycles too.
+        // Counts only increase, up to an existing count, so this terminates even with cycles.
         while open.iter().filter(|topic| counts.follow_writer(topic)).count() > 0 {}
         Ok(counts)
     }
@@ -59,7 +60,7 @@ impl<'a> Counts<'a> {
         sources.iter().filter_map(|name| self.partitions.get(name).copied()).max()
     }
 
-    /// Gives all sources of `part` the number of those that exist.
+    /// Gives all sources of `part` the partition count of the existing ones.
     fn follow_existing(&mut self, part: &Subtopology) -> Result<(), NotCopartitioned> {
         let sources = self.sources(part);
         let known = |name| Some((name, *self.partitions.get(name)?));
@@ -74,7 +75,8 @@ impl<'a> Counts<'a> {
         Ok(())
     }
 
-    /// Raises a new topic, and those that are co-partitioned with it, to the tasks of its writer. Returns whether it had fewer.
+    /// Raises a new topic and its co-partitioned topics to the writer's task count. Returns whether
+    /// it changed.
     fn follow_writer(&mut self, topic: &InternalTopic) -> bool {
         let Some(count) = self.tasks(topic.subtopology) else { return false };
         if self.partitions.get(&topic.name).is_some_and(|known| *known >= count) {

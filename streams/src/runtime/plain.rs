@@ -1,9 +1,9 @@
 //! Sends results without transactions.
 //!
-//! Nothing may be acknowledged behind a record that was not: who reads a repartition topic takes a gap for records it
-//! has seen. So deliveries do not time out, the producer writes nothing behind a failure, and the first failure ends the
-//! session, with the producer. Only a record that its topic will never take (it is too large, or lacks a key) is left
-//! out, unless the error handler says to stop.
+//! No record may be acknowledged after a failed one, because repartition topic readers treat a gap
+//! as already seen. Deliveries therefore never time out, and the first failure stops the producer
+//! and ends the session. Only permanently rejected records (too large, or without a key) are
+//! skipped, unless the error handler stops the app.
 
 use super::deliveries::{Pending, Wait};
 use super::error::SessionError;
@@ -18,15 +18,15 @@ use protocol::Str;
 pub(super) struct Plain {
     lease: Lease,
     producer: Producer,
-    /// Goes on behind a letter that is refused, which is written in another form.
+    /// Continues after a rejected dead letter, which is retried in a reduced form.
     letters: Producer,
     stops: bool,
-    /// Each with its topic.
+    /// In-flight results and their topics.
     pending: Pending<Str>,
 }
 
 impl Plain {
-    /// `handler` is that for results which their topic refuses.
+    /// `handler` applies to results that their topic rejects.
     pub(super) fn new(
         client: &Client,
         config: ProducerConfig,
@@ -69,7 +69,7 @@ impl Plain {
     }
 
     pub(super) async fn flush(&mut self, left_out: &mut Vec<Failure>) -> Result<(), SessionError> {
-        // Each delivery says what became of it.
+        // Errors are reported per delivery.
         let _ = self.producer.flush().await;
         self.check(Wait::ForAll, left_out).await
     }
@@ -81,7 +81,7 @@ impl Plain {
         Ok(())
     }
 
-    /// Fails unless the worker may go on without the record.
+    /// Fails unless the record may be skipped.
     fn leave_out(
         &self,
         topic: &Str,
@@ -95,7 +95,7 @@ impl Plain {
         if self.stops { Err(SessionError::Record(Box::new(failure))) } else { Ok(failure) }
     }
 
-    /// Writes records and waits for them. Gives for each why its topic refuses it, if it does.
+    /// Writes records and returns each one's rejection, if any.
     pub(super) async fn write(
         &mut self,
         outputs: Vec<Output>,
@@ -107,7 +107,7 @@ impl Plain {
                 delivery => Ok(delivery?),
             });
         }
-        // Each delivery says what became of it.
+        // Errors are reported per delivery.
         let _ = self.letters.flush().await;
         let mut refusals = Vec::with_capacity(sent.len());
         for delivery in sent {
@@ -133,7 +133,7 @@ pub(super) async fn write_all(
     let mut deliveries = Deliveries::default();
     producer.send_all(&records, &mut deliveries).await?;
     if !deliveries.is_empty() {
-        // The deliveries say what failed, and the first one of a partition says why.
+        // Errors are reported per delivery. A partition's first failure has the cause.
         let _ = producer.flush().await;
     }
     deliveries.written().await

@@ -1,4 +1,4 @@
-//! Before a session: topics that others must have made are waited for, internal topics are made, ids are learned.
+//! Session setup: waits for user topics, creates internal topics and resolves topic ids.
 
 use super::board::StatusBoard;
 use super::partitions::NotCopartitioned;
@@ -12,11 +12,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// First and longest pause between two looks for missing topics.
+/// Initial and maximum backoff while waiting for missing topics.
 pub(super) const FIRST_PAUSE: Duration = Duration::from_millis(100);
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
-/// What a session knows of the cluster.
+/// Cluster metadata for a session.
 #[derive(Debug, Clone)]
 pub(super) struct Plan {
     pub topic_ids: Arc<BTreeMap<Str, Uuid>>,
@@ -26,7 +26,7 @@ pub(super) struct Plan {
     pub globals: BTreeMap<Str, i32>,
     /// Partitions of every topic that the app reads or writes.
     pub partitions: BTreeMap<Str, i32>,
-    /// Longest batch that every topic takes that the app writes.
+    /// Largest batch that all output topics accept.
     pub max_batch_bytes: usize,
 }
 
@@ -59,7 +59,7 @@ pub(super) enum PlanError {
     NotThereYet(String),
 }
 
-/// Waits and makes until everything is there.
+/// Waits for or creates all required topics.
 pub(super) async fn prepare(
     admin: &Admin,
     topology: &Topology,

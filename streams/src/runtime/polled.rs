@@ -11,7 +11,7 @@ pub(super) fn is_same_partition(a: &ConsumerRecord, b: &ConsumerRecord) -> bool 
 #[derive(Debug)]
 pub(super) struct Polled {
     records: IntoIter<ConsumerRecord>,
-    /// How many records come behind those that were returned last.
+    /// Number of records after the last returned group.
     later: usize,
 }
 
@@ -20,7 +20,7 @@ impl Polled {
         Polled { later: records.len(), records: records.into_iter() }
     }
 
-    /// The next records that are of one partition. Those that the caller does not take are dropped.
+    /// Returns the next partition's records. Unconsumed records are dropped.
     pub(super) fn next_partition(
         &mut self,
     ) -> Option<(TopicPartition, Take<&mut IntoIter<ConsumerRecord>>)> {
@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_partition_comes_once_also_if_its_records_are_not_taken() {
+    fn yields_each_partition_once_even_if_unconsumed() {
         let record = |(topic, partition, offset): (&'static str, i32, i64)| ConsumerRecord {
             topic: topic.into(),
             partition,

@@ -1,8 +1,9 @@
-//! Gives the tasks the wall clock and their queued records, and sends what they make.
+//! Drives tasks with queued records and the wall clock, and sends their results.
 //!
-//! What a poll may give beside records that can be processed.
+//! Handles poll errors and unreadable records.
 //!
-//! The windows of one key go to one partition of an output topic, as with Kafka's `WindowedStreamPartitioner`.
+//! The windows of one key go to one partition of an output topic, as with Kafka's
+//! `WindowedStreamPartitioner`.
 
 use std::time::Instant;
 
@@ -21,13 +22,13 @@ use crate::topology::{ErrorHandler, Guarantee, TaskId};
 /// Why a task has stopped processing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Pause {
-    /// It has no record, or waits for one of its inputs.
+    /// The task has no records or is waiting for an input.
     Idle,
-    /// Its results are to be sent first.
+    /// Results must be sent first.
     Send,
-    /// What it has done is to be committed first.
+    /// Pending work must be committed first.
     Commit,
-    /// It has set a timer that needs transactions.
+    /// The task set a timer that requires transactions.
     Transactions,
 }
 
@@ -35,8 +36,8 @@ fn check_stopped(task: &Task) -> Result<(), SessionError> {
     task.stopped_by().map_or(Ok(()), |failure| Err(SessionError::Record(Box::new(failure.clone()))))
 }
 
-/// Looks at what a poll gave beside a rebalance. Its records may be from before the positions were set, and other errors come
-/// again; but that the group refuses the member is said only once.
+/// Checks a poll that coincided with a rebalance. Its records may be stale and other errors recur,
+/// but a rejected join is reported only once.
 pub(super) fn check_member(
     polled: Result<Vec<ConsumerRecord>, ConsumeError>,
 ) -> Result<(), SessionError> {
@@ -46,7 +47,7 @@ pub(super) fn check_member(
     }
 }
 
-/// Records of a topic that was made anew must not be taken for those of the old one.
+/// Prevents records of a recreated topic from being treated as the old topic's.
 pub(super) fn check_topics(
     consumer: &Consumer,
     plan: &Plan,
@@ -65,7 +66,8 @@ pub(super) fn check_topics(
 impl StreamThread {
     pub(super) fn process(&self, session: &mut Session) -> Result<(), SessionError> {
         let ids: Vec<TaskId> = session.tasks.tasks.keys().copied().collect();
-        // A refused result is recognised by its input, which for a merged update depends on when the cache is flushed.
+        // A rejected result is identified by its input, which for a merged update depends on flush
+        // timing.
         let merges =
             session.sender.transactions().is_none_or(|open| !open.refusals.concern_any_input());
         let cache_bytes = if merges { self.workshop.topology.cache_max_bytes() } else { 0 };
@@ -124,7 +126,8 @@ impl StreamThread {
             task.set_leader_epoch(leader_epoch);
             task.process(&input, &mut out, &mut results.failures)?;
             check_stopped(task)?;
-            // What is left out is committed at once, so that the next refusal does not take it back.
+            // Commit a skipped record immediately, so that the next rejection does not roll it
+            // back.
             let was_refused = sender.has_refused(&input);
             results.add(&mut out, input);
             if was_refused || due.is_some_and(|due| Instant::now() >= due) {
@@ -136,7 +139,7 @@ impl StreamThread {
         }
     }
 
-    /// Sends all updates that the tasks' caches hold, as a commit must.
+    /// Sends all cached updates before a commit.
     pub(super) fn flush_caches(&self, session: &mut Session) -> Result<(), SessionError> {
         self.timed_flush(session, |session| {
             for id in session.tasks.cached.clone() {
@@ -148,7 +151,7 @@ impl StreamThread {
         })
     }
 
-    /// The time counts also if the flush fails, as it does when its transaction has timed out.
+    /// Also measures failed flushes, such as after a transaction timeout.
     fn timed_flush(
         &self,
         session: &mut Session,
@@ -164,7 +167,7 @@ impl StreamThread {
         flushed
     }
 
-    /// Sends the rest of the results of the task's last record, and what its cache has released, piece by piece.
+    /// Sends the last record's remaining results and the cache's evictions, in chunks.
     fn send_remaining_results(
         &self,
         session: &mut Session,
@@ -193,13 +196,13 @@ impl StreamThread {
         self.handle_refused(session)
     }
 
-    /// Handles the inputs whose results were refused since the last call.
+    /// Handles inputs whose results were rejected since the last call.
     pub(super) fn handle_refused(&self, session: &mut Session) -> Result<(), SessionError> {
         let refused = session.sender.take_refused();
         self.handle(session, self.workshop.topology.error_handlers().production, refused)
     }
 
-    /// Handles failures that no task has seen.
+    /// Handles failures that occurred outside a task.
     pub(super) fn handle(
         &self,
         session: &mut Session,
@@ -235,7 +238,7 @@ impl StreamThread {
         Ok(())
     }
 
-    /// Records that were read, or the failure if it is not one to live with.
+    /// Returns the polled records, or the error if it is fatal.
     pub(super) fn readable(
         &self,
         session: &mut Session,
@@ -303,7 +306,7 @@ mod tests {
     use protocol::ErrorCode;
 
     #[test]
-    fn a_refused_join_ends_the_session_also_when_partitions_were_lost() {
+    fn rejected_join_ends_session_even_after_lost_partitions() {
         let error = ApiError::new(ErrorCode::GROUP_AUTHORIZATION_FAILED);
         let refused = GroupError::Refused { group: "app".to_owned(), error };
         assert!(check_member(Err(refused.into())).is_err());

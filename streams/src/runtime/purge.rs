@@ -1,7 +1,7 @@
 //! Deletes records of repartition topics once they were read, as Kafka Streams does.
 //!
-//! What lies before the offsets that the group has committed is in the states and their changelogs: no worker reads it
-//! again.
+//! Records before the committed offsets are reflected in state and changelogs, and are never
+//! reread.
 
 use crate::topology::{InternalTopicKind, Topology};
 use client::{Admin, TopicPartition};
@@ -14,7 +14,7 @@ use tokio::task::JoinHandle;
 pub(super) struct Purge {
     /// The app's own repartition topics. Nothing else is ever deleted.
     topics: BTreeSet<Str>,
-    /// Offsets behind what was read, and is not deleted yet.
+    /// Offsets up to which records can be deleted.
     read: BTreeMap<TopicPartition, i64>,
     running: Option<JoinHandle<()>>,
 }
@@ -26,7 +26,6 @@ impl Purge {
         Purge { topics: own.map(|topic| topic.name).collect(), ..Purge::default() }
     }
 
-    /// Takes note of offsets that the group has committed.
     pub(super) fn committed<'a>(
         &mut self,
         offsets: impl Iterator<Item = (&'a TopicPartition, &'a i64)>,
@@ -35,7 +34,7 @@ impl Purge {
         self.read.extend(own.map(|(id, next)| (id.clone(), *next)));
     }
 
-    /// Deletes in the background, one request after another. One that fails is made up for by a later one.
+    /// Deletes in the background, one request at a time. A later request covers a failed one.
     pub(super) fn start(&mut self, runtime: &Handle, admin: &Admin) {
         let is_running = self.running.as_ref().is_some_and(|running| !running.is_finished());
         if self.read.is_empty() || is_running {
@@ -64,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_apps_own_repartition_topics_lose_records() {
+    fn purges_only_the_apps_repartition_topics() {
         let builder = crate::StreamsBuilder::new();
         let lines = builder.stream::<String, String>("other-repartition");
         lines.group_by("by", |k: String, v: String| (v, k)).count("counts").to_stream().to("out");

@@ -1,12 +1,13 @@
-//! Tasks come and go: when the group shares out the partitions, and when a transaction has to be made again.
+//! Opens and closes tasks on rebalances and transaction rollbacks.
 //!
 //! How a worker joins and leaves its group, under either protocol.
 //!
-//! Partitions that the group has given to others while their results were written.
+//! Handles partitions that are lost while their results are in flight.
 //!
-//! Opens the tasks for assigned partitions: has their states restored and repaired, and starts them.
+//! Restores, repairs and starts the tasks for assigned partitions.
 //!
-//! The loop polls meanwhile, so the other tasks go on and the group does not wait for this worker. Each new task starts when it is restored.
+//! The loop keeps polling, so other tasks and the group are not blocked. Each task starts as soon
+//! as it is restored.
 
 use std::time::{Duration, Instant};
 
@@ -28,19 +29,19 @@ use super::workshop::Workshop;
 use crate::task::{FinishError, Restoring, TaskParts, store_specs};
 use crate::topology::{GroupProtocol, TaskId};
 
-/// Few enough to be still in the processor's cache when they are processed.
+/// Small enough for the records to stay in the CPU cache until they are processed.
 const MAX_POLL_RECORDS: usize = 500;
 /// In a classic group, a static member keeps its partitions this long while it restarts.
 const SESSION_TIMEOUT_MS: u32 = 10_000;
 /// The loop does not poll while it writes a lost changelog again, or waits for a schema registry.
 const MAX_POLL_INTERVAL_MS: u32 = 3_600_000;
 const STANDBY_REPLICAS: &str = "streams.num.standby.replicas";
-/// How often the group is asked about a worker that is not alone.
+/// Interval for polling the group after another writer is detected.
 const ASK_AGAIN: Duration = Duration::from_millis(100);
 
 impl Session {
-    /// Results that cannot be written because the partitions were lost are no failure of the session: the next poll reports
-    /// the loss, and until then nothing is committed.
+    /// Ignores write failures caused by lost partitions. The next poll reports the loss, and
+    /// nothing is committed until then.
     pub(super) fn unless_lost(
         &self,
         written: Result<(), SessionError>,
@@ -111,7 +112,7 @@ impl StreamThread {
         Ok(())
     }
 
-    /// Aborts the transaction, and begins again at the last commit.
+    /// Aborts the transaction and resumes from the last commit.
     pub(super) fn roll_back(&self, session: &mut Session) -> Result<(), SessionError> {
         self.give_up_tasks(session)?;
         let assigned = session.consumer.assignment();
@@ -119,8 +120,9 @@ impl StreamThread {
         self.open_tasks(session, wanted)
     }
 
-    /// Commits, and closes the tasks that `is_going` chooses by their ids and inputs. If the commit does not succeed, all tasks are given up:
-    /// a transaction cannot be aborted for some of them. The next assignment opens those again that stay.
+    /// Commits and closes the tasks that `is_going` selects. If the commit fails, abandons all
+    /// tasks, since a transaction cannot be partially aborted. The next assignment reopens the
+    /// retained ones.
     fn close_tasks(
         &self,
         session: &mut Session,
@@ -128,7 +130,8 @@ impl StreamThread {
     ) -> Result<(), SessionError> {
         let mut going = session.tasks.inputs();
         going.retain(|id, inputs| is_going(*id, inputs));
-        // A transaction must not time out while threads write their checkpoints and states are opened.
+        // A transaction must not time out while threads write their checkpoints and states are
+        // opened.
         if !going.is_empty() || session.sender.is_in_transaction() {
             match self.commit(session) {
                 Ok(()) | Err(SessionError::RefusedInTransaction) => {}
@@ -146,7 +149,7 @@ impl StreamThread {
                 self.workshop.queried.close_store(store.name, id.partition);
             }
             session.tasks.remove(id);
-            // Somebody else may have the partitions soon, and be further.
+            // A new owner may soon commit later offsets.
             session.uncommitted.retain(|input, _| !inputs.contains(input));
             session.processed.retain(|input, _| !inputs.contains(input));
             self.workshop.board.remove_task(id);
@@ -173,7 +176,7 @@ impl StreamThread {
         assignment::tasks(topology, application_id, &session.plan.inputs, assigned)
     }
 
-    /// A state is closed in one role before it is opened in the other.
+    /// Closes a task's state in one role (active or standby) before opening it in the other.
     fn assign(
         &self,
         session: &mut Session,
@@ -217,10 +220,11 @@ impl StreamThread {
         if self.is_in_streams_group() {
             return Consumer::new(&self.workshop.client, config);
         }
-        // As a static member, a worker that has crashed gets its partitions back at once, and one with a copied state directory joins.
+        // Static membership lets a restarted worker regain its partitions immediately, and one with
+        // a copied state directory join.
         let (group_instance_id, session_timeout_ms) = (Some(self.name()), SESSION_TIMEOUT_MS);
         let config = ConsumerConfig { group_instance_id, session_timeout_ms, ..config };
-        // A task reads the same partition of several topics, so that one worker must have them.
+        // A task reads the same partition of several topics, so they must be assigned together.
         Consumer::classic(&self.workshop.client, config)
             .with_strategy(AssignmentStrategy::OnlyRange)
     }
@@ -247,8 +251,9 @@ impl StreamThread {
         Ok(consumer.join_streams_group(who)?)
     }
 
-    /// A worker whose session has failed keeps its tasks for the next one, as a static member does: its states may be the only ones that are
-    /// whole. One that the group has refused has none to keep. Nothing of this arrives if the cluster is gone.
+    /// After a failed session, the worker keeps its tasks like a static member, since it may have
+    /// the only complete state. A rejected member has none to keep. Best effort if the cluster is
+    /// unreachable.
     pub(super) fn close_consumer(&self, consumer: &Consumer, outcome: &Result<(), SessionError>) {
         let stays = match outcome {
             Ok(()) | Err(SessionError::Stopped | SessionError::Consume(ConsumeError::Group(_))) => {
@@ -264,7 +269,7 @@ impl StreamThread {
         }
     }
 
-    /// Leaves the streams group after a failed session that no other one follows.
+    /// Leaves the streams group after a failed session that will not be retried.
     pub(super) fn leave_group(&self) {
         let Some(member_id) = self.carried.lock().member_id.take() else { return };
         let (admin, group) = (&self.workshop.admin, &self.workshop.application_id);
@@ -273,8 +278,8 @@ impl StreamThread {
         }
     }
 
-    /// Streams groups have no static members. So that the tasks of a worker that has crashed need not wait for the end of its session, the
-    /// next one in its state directory removes it from the group.
+    /// Streams groups have no static membership. The next worker in a state directory removes its
+    /// crashed predecessor, so that tasks need not wait for the session timeout.
     fn replace_member_id(&self, member_id: &str) -> Option<Str> {
         let previous = std::fs::read_to_string(&self.member_file).ok();
         if let Err(error) = std::fs::write(&self.member_file, member_id) {
@@ -283,7 +288,7 @@ impl StreamThread {
         previous.filter(|id| id.parse::<Uuid>().is_ok()).map(Str::from)
     }
 
-    /// The app runs also if the brokers refuse the number.
+    /// The app still runs if the brokers reject the setting.
     fn set_standby_replicas(&self) -> Result<(), SessionError> {
         let (workshop, group) = (&self.workshop, &self.workshop.application_id);
         let Some(replicas) = workshop.topology.standby_replicas() else { return Ok(()) };
@@ -301,7 +306,7 @@ impl StreamThread {
         }
     }
 
-    /// Says what to do about a refusal that is due to the protocol.
+    /// Adds advice to a rejection caused by the group protocol.
     pub(super) fn explain_refusal(&self, error: SessionError) -> SessionError {
         let SessionError::Consume(ConsumeError::Group(GroupError::Refused { error: why, .. })) =
             &error
@@ -318,8 +323,8 @@ impl StreamThread {
         }
     }
 
-    /// Waits for all results of earlier assignments, which must not come behind those of the next one. If partitions were lost, the
-    /// old sender writes nothing more, and the session gets another.
+    /// Waits for the results of earlier assignments, to preserve ordering. If partitions were lost,
+    /// replaces the sender.
     pub(super) fn renew_sender(&self, session: &mut Session) -> Result<(), SessionError> {
         let flushed = self.workshop.wait(session.sender.flush())?;
         if session.sender.has_ended() {
@@ -330,9 +335,9 @@ impl StreamThread {
         flushed
     }
 
-    /// Why the session ends. That somebody else writes to a changelog, or that a transaction fails, may be
-    /// the first sign of a worker that has taken this one's name,
-    /// which the next session would take back: so this one remains a member until the coordinator has said whose the name is.
+    /// Determines why the session ended. A foreign changelog write or failed transaction may mean
+    /// that another worker has taken this member's name. A new session would take it back, so stay
+    /// a member until the coordinator confirms the owner.
     pub(super) fn unless_replaced(&self, consumer: &Consumer, error: SessionError) -> SessionError {
         if !matches!(
             error,
@@ -388,7 +393,7 @@ impl StreamThread {
             return Ok(());
         }
         self.workshop.check_task_topics(&session.plan)?;
-        // It must not time out while the offsets of the new tasks are waited for.
+        // The transaction must not time out while fetching the new tasks' offsets.
         if session.sender.is_in_transaction() {
             self.commit(session)?;
         }

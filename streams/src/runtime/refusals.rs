@@ -1,5 +1,5 @@
-//! Records that their topics have refused in a transaction, which had to be aborted for it. When their inputs are processed again, such
-//! a result is left out, and such a dead letter is written in another form. No I/O.
+//! Tracks records whose rejection aborted a transaction. On reprocessing, a rejected result is
+//! skipped and a rejected dead letter is written in a reduced form. No I/O.
 
 use crate::Input;
 use client::{ProduceError, ProducerRecord, TopicPartition};
@@ -7,7 +7,7 @@ use protocol::Str;
 use std::collections::{BTreeMap, VecDeque};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// Refusals that are remembered; the oldest is forgotten, and found again if need be.
+/// Maximum remembered rejections. The oldest is evicted, and rediscovered if necessary.
 const MAX_REFUSALS: usize = 1_000;
 
 /// A result's topic, and a hash of its timestamp, key and value.
@@ -19,10 +19,10 @@ pub(super) fn fingerprint(record: &ProducerRecord) -> Fingerprint {
     (record.topic.clone(), add(add(hash, record.key.as_deref()), record.value.as_deref()))
 }
 
-/// What a record is recognised by when it is made again.
+/// Identifies a record when it is produced again.
 #[derive(Debug)]
 pub(super) struct Sent {
-    /// Without its key, value and headers.
+    /// The input, without its key, value and headers.
     of: Input,
     /// `None` for a dead letter.
     result: Option<Fingerprint>,
@@ -43,7 +43,7 @@ impl Sent {
         (of.offset, of.partition, &of.topic) == (input.offset, input.partition, &input.topic)
     }
 
-    /// Whether both are made of the same input for the same topic.
+    /// Returns whether both have the same input and output topic.
     fn is_like(&self, other: &Sent) -> bool {
         let (own, others) = (self.result.as_ref(), other.result.as_ref());
         self.is_of(&other.of) && own.map(|result| &result.0) == others.map(|result| &result.0)
@@ -54,9 +54,9 @@ impl Sent {
 struct Refusal {
     sent: Sent,
     error: ProduceError,
-    /// It was made again in the open transaction.
+    /// Whether the record was produced again in the open transaction.
     is_met: bool,
-    /// The input has other results each time, so all that it has for the topic are left out.
+    /// Whether to skip all of the input's results for the topic, because they are nondeterministic.
     covers_all: bool,
 }
 
@@ -64,7 +64,7 @@ struct Refusal {
 pub(super) struct Refusals(VecDeque<Refusal>);
 
 impl Refusals {
-    /// Notes what was refused in the open transaction.
+    /// Records rejections in the open transaction.
     pub(super) fn note(&mut self, refused: Vec<(ProduceError, Sent)>) {
         let mut new: Vec<Refusal> = Vec::new();
         for (error, sent) in refused.into_iter().take(MAX_REFUSALS) {
@@ -82,7 +82,8 @@ impl Refusals {
         self.0.is_empty()
     }
 
-    /// Whether an input has to be processed again. Timers do not count: one may never make its refused result again.
+    /// Returns whether an input must be reprocessed. Ignores timers, which may never repeat a
+    /// result.
     pub(super) fn concern_any_input(&self) -> bool {
         self.0.iter().any(|refusal| !refusal.sent.is_of(&Input::none()))
     }
@@ -91,7 +92,7 @@ impl Refusals {
         self.0.iter().any(|refusal| refusal.sent.is_of(input))
     }
 
-    /// Why the result must be left out, if it must.
+    /// Returns the earlier rejection if the result must be skipped.
     pub(super) fn of_result(&mut self, sent: &Sent) -> Option<&ProduceError> {
         let mut alike = self.0.iter_mut().filter(|refusal| refusal.sent.is_like(sent));
         let refusal = alike.find(|known| known.covers_all || known.sent.result == sent.result)?;
@@ -99,7 +100,7 @@ impl Refusals {
         Some(&refusal.error)
     }
 
-    /// Why each form of the input's dead letter was refused so far.
+    /// Returns the rejection of each attempted form of the input's dead letter.
     pub(super) fn of_letter(&self, input: &Input) -> impl Iterator<Item = &ProduceError> {
         let letters = self.0.iter().filter(|refusal| refusal.sent.result.is_none());
         letters.filter(|refusal| refusal.sent.is_of(input)).map(|refusal| &refusal.error)
@@ -109,7 +110,7 @@ impl Refusals {
         self.0.iter_mut().for_each(|refusal| refusal.is_met = false);
     }
 
-    /// Forgets the refusals of the input before `processed`, and those of timers once one was met.
+    /// Forgets rejections of input before `processed`, and those of timers once one has recurred.
     pub(super) fn committed(&mut self, processed: &BTreeMap<TopicPartition, i64>) {
         let any_met = self.0.iter().any(|refusal| refusal.is_met);
         self.0.retain(|Refusal { sent, .. }| {
@@ -117,7 +118,7 @@ impl Refusals {
         });
     }
 
-    /// Forgets the refusals of partitions that the worker no longer has, and those of timers, whose tasks may have gone.
+    /// Forgets rejections of revoked partitions, and those of timers, whose tasks may have moved.
     pub(super) fn assigned(&mut self, partitions: &[TopicPartition]) {
         self.0.retain(|refusal| partitions.contains(&refusal.sent.partition()));
     }
@@ -138,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_refused_results_are_left_out_until_their_input_is_committed() {
+    fn skips_only_rejected_results_until_input_is_committed() {
         let mut refusals = Refusals::default();
         refuse(&mut refusals, sent(5, "first"));
         assert!(refusals.of_result(&sent(5, "first")).is_some());
@@ -155,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_is_kept_while_its_task_is_restored_and_forgotten_when_that_has_moved() {
+    fn rejection_survives_restoration_but_not_reassignment() {
         let (mut refusals, [own, other]) =
             (Refusals::default(), [0, 1].map(|number| TopicPartition::new("in", number)));
         refuse(&mut refusals, sent(5, "first"));
@@ -167,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn the_refused_result_of_a_timer_is_left_out_and_does_not_count_as_an_input() {
+    fn skips_rejected_timer_result_without_counting_it_as_input() {
         let of_timer = || Sent::new(sent(0, "first").result, &Input::none());
         let mut refusals = Refusals::default();
         refuse(&mut refusals, of_timer());
@@ -177,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn an_input_whose_refused_result_differs_each_time_is_passed_at_the_third_attempt() {
+    fn skips_nondeterministic_rejected_result_on_third_attempt() {
         let mut refusals = Refusals::default();
         for value in ["first", "second"] {
             assert!(refusals.of_result(&sent(5, value)).is_none());

@@ -1,16 +1,18 @@
-//! Brings the states of tasks to the ends of their changelogs, on a few threads.
+//! Restores task state from changelogs on a small thread pool.
 //!
-//! Only committed records are read, but up to the high watermark: a transaction that the task's last owner has left open may still be
-//! committed, so its end is waited for.
+//! Restoration reads committed records up to the high watermark. It thus waits for any transaction
+//! that the previous owner left open, which may still commit.
 //!
-//! Local state that is too old to be brought up to date: compaction may have removed tombstones that it has not seen.
+//! Local state that is too old to be brought up to date: compaction may have removed tombstones
+//! that it has not seen.
 //!
-//! Repairs what a crash has left in the changelogs of a restored task.
+//! Repairs a restored task's changelogs after a crash.
 //!
-//! Standby tasks: one thread follows their changelogs into the local stores, and writes checkpoints. A task that becomes active here is
-//! opened like any other, and finds little left to read.
+//! Standby tasks. One thread replicates their changelogs into local stores and writes checkpoints.
+//! A promoted task is opened normally and has little left to restore.
 //!
-//! The thread works in passes. Each one opens the states anew, and so finds those whose changelogs have lost records or that are too old.
+//! The thread works in passes. Each pass reopens the state, which detects truncated changelogs and
+//! outdated state.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -29,28 +31,28 @@ use crate::store::CACHE_BYTES;
 use crate::task::{Commit, Restoring, Task};
 use crate::topology::{Guarantee, TaskId};
 
-/// Each has its own connections and buffers.
+/// Each thread has its own connections and buffers.
 const MAX_THREADS: usize = 4;
-/// The cache is sized from the memory limit: this makes a thread for each 128 MiB of it.
+/// The cache size derives from the memory limit, so this allows one thread per 128 MiB of memory.
 const CACHE_BYTES_PER_THREAD: u64 = 8 * 1024 * 1024;
-/// Tasks are read together until they lag by so many offsets. One that is further behind has a thread's memory to itself.
+/// Tasks are batched up to this total lag. A task with more lag is restored alone.
 const BATCH_OFFSETS: i64 = 50_000;
 /// Rows that a restored task may leave to the processing thread to write.
 const MAX_UNWRITTEN_BYTES: usize = 1024 * 1024;
-/// A poll that passes only markers returns no sooner.
+/// Poll timeout. A poll that sees only transaction markers takes this long.
 const RESTORE_POLL: Duration = Duration::from_millis(20);
-/// Polls without records after which the ends are asked for again.
+/// Number of empty polls before the end offsets are refreshed.
 const IDLE_POLLS: u32 = 10;
 /// Kafka's default of `delete.retention.ms`, for a changelog that cannot be described.
 const DEFAULT_DELETE_RETENTION_MS: u64 = 86_400_000;
-/// By the wall clock, which also counts the time for which the machine was suspended.
+/// Measured by the wall clock, which includes time spent suspended.
 const PASS_MS: i64 = 60_000;
 const STANDBY_POLL: Duration = Duration::from_millis(100);
-/// What a task that is up to date has read in this time is read again after a crash.
+/// Bounds how much a caught-up standby rereads after a crash.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
 const PAUSE_AFTER_ERROR: Duration = Duration::from_secs(2);
 
-/// Those with the least to read come first, and those with nothing wait for no other.
+/// Batches tasks by ascending lag. Up-to-date tasks do not wait for the others.
 fn batches(mut tasks: Vec<Reading>) -> Vec<Vec<Reading>> {
     tasks.sort_by_cached_key(Reading::lag);
     let (mut batches, mut sum) = (Vec::<Vec<Reading>>::new(), 0);
@@ -77,7 +79,7 @@ pub(super) struct Standbys {
 }
 
 impl Standbys {
-    /// Follows these tasks from now on. The states of the others are written and closed when this returns.
+    /// Sets the standby tasks. Removed tasks are flushed and closed before this returns.
     pub(super) fn set(
         &mut self,
         workshop: &Workshop,
@@ -98,7 +100,8 @@ impl Standbys {
         Ok(())
     }
 
-    /// Fails if the database has, or a changelog was made anew. Other errors concern the standby tasks alone.
+    /// Fails if the database failed or a changelog was recreated. Other errors affect only
+    /// standbys.
     pub(super) fn check(&self) -> Result<(), SessionError> {
         self.thread.as_ref().map_or(Ok(()), |thread| thread.next().map(drop))
     }
@@ -121,7 +124,7 @@ impl Workshop {
         let work = || {
             let _entered = self.runtime.enter();
             while let Some(batch) = next_batch() {
-                // Nobody receives them if the restoration was stopped.
+                // The receiver is gone if the restoration was stopped.
                 let sent = match self.restore_batch(batch) {
                     Ok(tasks) => tasks.into_iter().all(|of| restored.send(Ok(of.task)).is_ok()),
                     Err(error) => restored.send(Err(error)).is_ok(),
@@ -156,7 +159,7 @@ impl Workshop {
     /// Reads the changelogs from where the local states end to their ends.
     pub(super) fn read_to_ends(&self, tasks: &mut [Reading]) -> Result<(), SessionError> {
         for Reading { task, changelogs } in tasks.iter_mut() {
-            // Nothing is read of these: what is written next has the epoch of their present leaders.
+            // Empty changelogs are not read, so use the current leader epoch for the next write.
             for (store, log) in changelogs.iter().enumerate().filter(|(_, log)| log.end == 0) {
                 task.reached(store, log.end, log.epoch);
             }
@@ -190,7 +193,7 @@ impl Workshop {
             limit_memory(tasks)?;
             feed.places.retain(|id, &mut (index, store)| {
                 let Some(Reading { task, changelogs }) = tasks.get_mut(index) else { return false };
-                // The marker of the transaction that was waited for is behind the end.
+                // The awaited transaction's marker lies past the end offset.
                 let read = task.next_offset(store).max(feed.consumer.position(id).unwrap_or(0));
                 let reached = changelogs.get(store).filter(|log| read >= log.end);
                 reached.inspect(|log| task.reached(store, read, log.epoch)).is_none()
@@ -199,8 +202,8 @@ impl Workshop {
         Ok(())
     }
 
-    /// Nothing more has come: a changelog may have lost its last records, or all of them, since its end was asked for. Nobody but the
-    /// task that waits for them would write others.
+    /// Refreshes the end offsets when reading stalls. A truncated changelog would never reach its
+    /// old end, since only the waiting task writes to it.
     fn lower_ends(&self, feed: &Feed, tasks: &mut [Reading]) -> Result<(), SessionError> {
         let ends = match self.ends(&feed.places) {
             Err(SessionError::Client(error)) if error.is_retriable() => return Ok(()),
@@ -220,15 +223,16 @@ impl Workshop {
         Ok(())
     }
 
-    /// Clears the task's local state if it is behind a changelog for longer than that keeps its tombstones. `ends` are the ends of its
-    /// stores' changelogs, none of which has lost records that the state includes.
+    /// Clears local state that has lagged a changelog for longer than its tombstone retention.
+    /// `ends` are the changelog end offsets, none of which is truncated below the state.
     pub(super) fn clear_if_outdated(
         &self,
         task: &mut Restoring,
         ends: impl Iterator<Item = (usize, i64)>,
     ) -> Result<(), SessionError> {
         let Some(age_ms) = task.local_age_ms(now_ms()) else { return Ok(()) };
-        // One offset is the marker of the state's own transaction. Another owner has written a claim and more.
+        // Allow one offset for the state's own transaction marker. Another owner would have written
+        // more.
         let behind = ends.filter(|(store, end)| end - 1 > task.next_offset(*store));
         let topics: Vec<String> = behind
             .filter_map(|(store, _)| task.specs().get(store))
@@ -246,7 +250,8 @@ impl Workshop {
         Ok(())
     }
 
-    /// Writes to the changelogs what they lack of the restored state. That changes no state, so it needs no transaction.
+    /// Writes restored state that the changelogs lack. This changes no state, so it needs no
+    /// transaction.
     pub(super) fn repair(
         &self,
         restored: Restoring,
@@ -304,7 +309,7 @@ impl Workshop {
         for of in tasks.iter_mut().filter(|of| !of.task.follows_changelogs()) {
             self.read_to_ends(std::slice::from_mut(of))?;
         }
-        // Such a state is later than its changelogs, and may be the only copy.
+        // Such state is ahead of its changelogs and may be the only copy.
         tasks.retain(|of| of.task.follows_changelogs());
         let until_ms = now_ms().saturating_add(PASS_MS);
         let outcome = match self.open_feed(&tasks, |_, _| true)? {
@@ -323,7 +328,7 @@ impl Workshop {
         outcome
     }
 
-    /// Reads until the pass is over, or a changelog has begun again.
+    /// Reads until the pass ends or a changelog restarts.
     fn read_on(
         &self,
         feed: &Feed,
@@ -361,7 +366,7 @@ impl Workshop {
     }
 }
 
-/// How many offsets a task is before the ends that its changelogs had when the pass began, and before the latest that are known.
+/// Returns a task's lag against the end offsets from the start of the pass, and against the latest.
 fn lags(feed: &Feed, of: &Reading) -> (u64, u64) {
     of.changelogs.iter().fold((0, 0), |(to_ends, lag), log| {
         let before = log.end - feed.consumer.position(&log.id).unwrap_or(0);

@@ -1,24 +1,24 @@
-//! What a task has made and is not sent yet, with the inputs that it was made of.
+//! A task's unsent results and their inputs.
 
 use super::guarantee::record;
 use crate::{Failure, Input, Output};
 use client::ProducerRecord;
 
-/// So many results are sent together: few enough to stay in the processor's cache.
+/// Results per send. Small enough to stay in the CPU cache.
 const MAX_RECORDS: usize = 256;
-/// The producer takes more only as fast as it sends.
+/// Results are sent once they exceed this size, so that the producer can apply backpressure.
 const MAX_BYTES: usize = 16 * 1024 * 1024;
 
 #[derive(Debug, Default)]
 pub(super) struct Results {
     pub records: Vec<ProducerRecord>,
     pub causes: Causes,
-    /// Of the records and their inputs.
+    /// Size of the records and their inputs.
     pub bytes: usize,
     pub failures: Vec<Failure>,
 }
 
-/// The inputs of results, each with the number of the result behind its last one.
+/// Inputs, each with the exclusive end index of its results.
 #[derive(Debug, Default)]
 pub(super) struct Causes(Vec<(usize, Input)>);
 
@@ -28,7 +28,7 @@ impl Causes {
         Some(input)
     }
 
-    /// Returns them, and leaves room for as many.
+    /// Takes the inputs, leaving the same capacity.
     pub(super) fn take(&mut self) -> Causes {
         let room = Causes(Vec::with_capacity(self.0.len().min(MAX_RECORDS)));
         std::mem::replace(self, room)
@@ -50,7 +50,6 @@ impl Results {
         self.records.len() + self.failures.len() >= MAX_RECORDS || self.bytes > MAX_BYTES
     }
 
-    /// Keeps the records for which `keep` returns true.
     pub(super) fn retain(&mut self, mut keep: impl FnMut(&ProducerRecord, &Input) -> bool) {
         let (mut records, mut first) = (std::mem::take(&mut self.records).into_iter(), 0);
         for (end, input) in &mut self.causes.0 {

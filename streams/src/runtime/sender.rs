@@ -1,7 +1,7 @@
-//! What tasks send, under either guarantee.
+//! Sends task output under either guarantee.
 //!
-//! Changelog records outside of transactions have a producer of their own, which leaves out nothing: who reads a commit's last record
-//! takes the commit for complete.
+//! Non-transactional changelog writes use a dedicated producer that never skips records, because
+//! readers treat a commit as complete once they see its last record.
 
 use super::error::SessionError;
 use super::plain::{self, Plain};
@@ -45,24 +45,24 @@ impl Sender {
         self.transactions().is_some_and(Transactions::is_open)
     }
 
-    /// Whether a transaction was aborted for something that was made of `input`.
+    /// Returns whether output of `input` caused a transaction to abort.
     pub(super) fn has_refused(&self, input: &Input) -> bool {
         self.transactions().is_some_and(|transactions| transactions.refusals.concern(input))
     }
 
-    /// Forgets what was refused for other partitions than these.
+    /// Forgets rejections for partitions outside `assigned`.
     pub(super) fn keep_refusals_of(&mut self, assigned: &[TopicPartition]) {
         if let Writer::Transactional(transactions) = &mut self.writer {
             transactions.refusals.assigned(assigned);
         }
     }
 
-    /// Whether the partitions were lost that it wrote for without transactions: it writes nothing more.
+    /// Returns whether a non-transactional sender has stopped because its partitions were lost.
     pub(super) fn has_ended(&self) -> bool {
         matches!(&self.writer, Writer::Plain(plain) if plain.has_ended())
     }
 
-    /// Takes the records out of `results`, to send them in order.
+    /// Drains `results` and sends them in order.
     pub(super) async fn send(&mut self, results: &mut Results) -> Result<(), SessionError> {
         match &mut self.writer {
             Writer::Plain(plain) => plain.send(results, &mut self.refused).await,
@@ -70,7 +70,7 @@ impl Sender {
         }
     }
 
-    /// Waits until everything that was sent is acknowledged, or left out.
+    /// Waits until all sent records are acknowledged or skipped.
     pub(super) async fn flush(&mut self) -> Result<(), SessionError> {
         match &mut self.writer {
             Writer::Plain(plain) => plain.flush(&mut self.refused).await,
@@ -78,12 +78,12 @@ impl Sender {
         }
     }
 
-    /// Inputs whose results were left out since the last call.
+    /// Returns the inputs whose results were skipped since the last call.
     pub(super) fn take_refused(&mut self) -> Vec<Failure> {
         std::mem::take(&mut self.refused)
     }
 
-    /// Writes dead letters and waits for them. Gives for each why its topic refuses it, if it does.
+    /// Writes dead letters and returns each one's rejection, if any.
     pub(super) async fn write_letters(
         &mut self,
         letters: Vec<(Output, &Input)>,

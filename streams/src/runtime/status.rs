@@ -1,4 +1,4 @@
-//! What a worker shows of itself.
+//! Worker status.
 
 use serde::Serialize;
 
@@ -6,19 +6,19 @@ use serde::Serialize;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum WorkerState {
-    /// Started; topics are waited for or made.
+    /// Waiting for or creating topics.
     #[default]
     Created,
-    /// The group shares out the partitions, or state is restored.
+    /// The group is rebalancing, or state is being restored.
     Rebalancing,
-    /// Every task of the worker processes (there may be none for it).
+    /// All assigned tasks, if any, are processing.
     Running,
     PendingShutdown,
-    /// Stopped as asked.
+    /// Stopped on request.
     NotRunning,
-    /// Something failed; it is tried anew after a pause.
+    /// Failed, and will retry after a backoff.
     PendingError,
-    /// Failed for good.
+    /// Failed permanently.
     Error,
 }
 
@@ -36,12 +36,12 @@ impl WorkerState {
     }
 }
 
-/// A worker at one moment.
+/// A snapshot of a worker's status.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct WorkerStatus {
     pub state: WorkerState,
-    /// What is waited for, or what failed last; a sentence.
+    /// Describes the current wait or the last failure.
     pub message: Option<String>,
     pub tasks: Vec<TaskStatus>,
     /// Records of this worker's partitions that are not processed yet.
@@ -50,20 +50,20 @@ pub struct WorkerStatus {
     pub restored: u64,
     /// Input records processed since the worker started.
     pub processed: u64,
-    /// Records written to topics, changelogs not counted.
+    /// Records written to topics, excluding changelogs.
     pub emitted: u64,
     /// Records that could not be processed; by default they are in the dead-letter topic.
     pub failed: u64,
-    /// Records left out for want of a key or a value.
+    /// Records dropped because their key or value was missing.
     pub dropped: u64,
-    /// Records recognised as processed before.
+    /// Records skipped as duplicates.
     pub duplicates: u64,
     pub commits: u64,
-    /// Times that something failed and was begun anew.
+    /// Number of restarts after a failure.
     pub restarts: u64,
 }
 
-/// A task at one moment.
+/// A snapshot of a task's status.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct TaskStatus {
@@ -74,18 +74,18 @@ pub struct TaskStatus {
     pub inputs: Vec<InputStatus>,
 }
 
-/// A standby task at one moment.
+/// A snapshot of a standby task's status.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct StandbyStatus {
     /// `<subtopology>_<partition>`.
     pub id: String,
-    /// Offsets of its changelogs that it has not read; `None` while it does not follow them.
+    /// Changelog lag in offsets, or `None` while the task is not replicating.
     pub lag: Option<u64>,
 }
 
-/// What `/status` and `/metrics` show of the standby tasks.
+/// Standby task status for `/status` and `/metrics`.
 #[derive(Debug, Serialize)]
 pub(super) struct StandbysStatus {
     #[serde(rename = "standbyTasks")]
@@ -103,7 +103,7 @@ pub struct InputStatus {
     pub partition: i32,
     /// The next offset to be processed; -1 while it is not known.
     pub position: i64,
-    /// The end of the partition when it was last asked for; -1 before.
+    /// Last known end offset, or -1 if unknown.
     pub end: i64,
 }
 

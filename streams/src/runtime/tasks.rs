@@ -1,4 +1,4 @@
-//! The tasks that a worker has now, and the records that wait for them.
+//! A worker's active tasks and their queued records.
 
 use super::assignment::Inputs;
 use super::polled::Polled;
@@ -12,13 +12,12 @@ use std::collections::BTreeMap;
 pub(super) struct Tasks {
     pub tasks: BTreeMap<TaskId, Task>,
     pub queues: BTreeMap<TaskId, InputQueues>,
-    /// Which task reads a partition.
     by_input: BTreeMap<TopicPartition, TaskId>,
-    /// Of the records that were enqueued since the caches were last shared out.
+    /// Bytes enqueued since the caches were last distributed.
     polled_bytes: usize,
-    /// What the caches were last shared out for; `None` when tasks have come or gone since.
+    /// The cache size last distributed, or `None` if the task set has changed since.
     shared: Option<usize>,
-    /// The tasks that had a share of the cache of updates then.
+    /// Tasks that received a share of the update cache.
     pub cached: Vec<TaskId>,
 }
 
@@ -49,7 +48,6 @@ impl Tasks {
             .collect()
     }
 
-    /// The task that reads a partition.
     pub(super) fn of_input(&self, id: &TopicPartition) -> Option<&Task> {
         self.tasks.get(self.by_input.get(id)?)
     }
@@ -84,7 +82,7 @@ impl Tasks {
         }
     }
 
-    /// Divides the worker's caches evenly among the tasks that can use them, and so the input that was polled.
+    /// Divides the caches, and the polled bytes, evenly among the tasks that use them.
     pub(super) fn share_caches(&mut self, update_bytes: usize) {
         if self.shared.replace(update_bytes) != Some(update_bytes) {
             let cached = self.tasks.values().filter(|task| task.can_cache());
@@ -126,7 +124,7 @@ impl Tasks {
         both.filter(|(task, _)| task.is_dirty()).flat_map(|(_, queues)| queues.partitions())
     }
 
-    /// Gives the tasks up as they were at their last commit.
+    /// Drops the tasks, discarding uncommitted work.
     pub(super) fn abandon(&mut self) {
         std::mem::take(self).tasks.into_values().for_each(Task::abandon);
     }

@@ -1,6 +1,7 @@
-//! The thread of a worker: one session after another, until it is stopped.
+//! The worker thread, which runs sessions until it is stopped.
 //!
-//! One membership in the group: poll, process, commit, until something fails or the worker is stopped.
+//! One membership in the group: poll, process, commit, until something fails or the worker is
+//! stopped.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -29,22 +30,22 @@ use super::tasks::Tasks;
 use super::workshop::{Globals, Workshop, now_ms};
 use crate::topology::Guarantee;
 
-/// First and longest pause after a session failed.
+/// Initial and maximum backoff after a failed session.
 const BACKOFF: Backoff = Backoff::from_millis(500, 10_000);
-/// A session that lasted so long begins a new row of pauses.
+/// A session that lasts this long resets the backoff.
 const STEADY: Duration = Duration::from_secs(60);
-/// Longest wait for records before the loop looks after commits and a stop.
+/// Maximum poll wait before checking for commits and shutdown.
 const POLL: Duration = Duration::from_millis(100);
-/// The same while a task is restored, or waits for one of its inputs: a poll does not return when it only learns that there is nothing to wait for.
+/// Poll wait while a task is restoring or idling on an input. A poll does not return early when it
+/// only learns that the input has no lag.
 const POLL_WHILE_QUEUED: Duration = Duration::from_millis(5);
 
-/// What the thread is given.
 #[derive(Debug)]
 pub(super) struct StreamThread {
     pub workshop: Workshop,
     pub process_id: String,
     pub instance_id: String,
-    /// Has the id of the worker's last member of a streams group.
+    /// Stores the worker's last streams group member id.
     pub member_file: PathBuf,
     pub commit_interval: Duration,
     /// Commit as soon as there is nothing to read.
@@ -52,18 +53,18 @@ pub(super) struct StreamThread {
     pub carried: Mutex<Carried>,
 }
 
-/// What a session leaves to the next one.
+/// State carried between sessions.
 #[derive(Debug, Default)]
 pub(super) struct Carried {
     pub cache_limit: CacheLimit,
     pub new_topics: NewTopics,
-    /// The worker's name in the group since another one has taken `instance_id`. To take that back would only go on for ever.
+    /// Replacement name after another worker took `instance_id`. Reclaiming it would make the two
+    /// fence each other indefinitely.
     pub other_name: Option<String>,
     /// The id under which the worker is in a streams group.
     pub member_id: Option<Str>,
-    /// The brokers were asked for transactions in vain.
+    /// Whether an attempt to enable transactions has failed.
     pub got_no_transactions: bool,
-    /// How often the timeout of transactions was doubled.
     pub timeout_doublings: u32,
 }
 
@@ -81,16 +82,15 @@ pub(super) struct Session {
     pub last_commit: Instant,
     pub guarantee_checked: Instant,
     pub attempt: Attempt,
-    /// Up to where each input is processed, or where it begins.
+    /// Processed or starting offset of each input.
     pub processed: BTreeMap<TopicPartition, i64>,
-    /// Those of `processed` that the group may not know yet.
+    /// Entries of `processed` that may not be committed yet.
     pub uncommitted: BTreeMap<TopicPartition, i64>,
-    /// A record that could not be read, and is read once more before it is left out.
+    /// An unreadable record, which is retried once before it is skipped.
     pub unreadable: Option<(TopicPartition, i64)>,
 }
 
 impl StreamThread {
-    /// Runs until it is stopped.
     pub(super) fn run(&self) {
         let _entered = self.workshop.runtime.enter();
         let board = &self.workshop.board;
@@ -124,7 +124,7 @@ impl StreamThread {
         board.set_state(WorkerState::NotRunning, None);
     }
 
-    /// Shows why a session ended, and remembers what the next one must know.
+    /// Reports why a session ended and updates the carried state.
     fn prepare_next(&self, error: SessionError) {
         let board = &self.workshop.board;
         board.remove_tasks();
@@ -144,7 +144,7 @@ impl StreamThread {
         board.set_state(WorkerState::PendingError, Some(message));
     }
 
-    /// Stays in the state ERROR until the worker is stopped: trying again would only repeat results.
+    /// Stays in the ERROR state until stopped, since retrying would only duplicate results.
     fn fail(&self, error: &SessionError) {
         let board = &self.workshop.board;
         board.remove_tasks();
@@ -199,7 +199,7 @@ impl StreamThread {
         session.attempt.cancel();
         self.carried.lock().new_topics.stopped(Instant::now());
         if !session.consumer.is_member() {
-            // Others may have had its partitions already.
+            // Other workers may already have owned the partitions.
             self.carried.lock().new_topics.keep(&[]);
         }
         if outcome.is_err() {
@@ -217,7 +217,8 @@ impl StreamThread {
         session.restoration.stop(&self.workshop.board);
         session.standbys.set(&self.workshop, &session.plan, BTreeSet::new())?;
         session.tasks.abandon();
-        // Readers wait for an open transaction. If this fails, the next session ends it, or its timeout.
+        // An open transaction blocks readers. If the abort fails, the next session or the timeout
+        // ends it.
         let aborted = self.workshop.wait(session.sender.abort()).flatten();
         if !self.is_in_streams_group() {
             outcome = outcome.map_err(|error| self.unless_replaced(&session.consumer, error));
@@ -225,7 +226,8 @@ impl StreamThread {
             .iter()
             .any(|of| of.as_ref().is_err_and(SessionError::is_fenced))
         {
-            // A streams group does not say whether a worker with a copy of the state directory uses the same transactional id.
+            // A streams group cannot detect a copied state directory that shares the transactional
+            // id.
             self.take_other_name();
         }
         self.close_consumer(&session.consumer, &outcome);
@@ -266,7 +268,7 @@ impl StreamThread {
         let events = session.consumer.take_rebalance_events();
         if !events.is_empty() {
             let polled = match polled {
-                // Those of tasks that go on. The others are read again when their tasks start.
+                // Keep the records of running tasks. The rest are refetched when their tasks start.
                 Ok(records) if !session.tasks.is_empty() => {
                     check_topics(&session.consumer, &session.plan, &records)?;
                     let records = self.workshop.with_schemas(session, records)?;

@@ -1,7 +1,7 @@
 //! Sends results, dead letters, changelog records and offsets in transactions.
 //!
-//! A transaction begins with its first record. Whatever fails ends the session, but for a record that its topic refuses: that is noted
-//! in [`Refusals`], and the transaction is made again without it.
+//! A transaction begins with its first record. Any failure ends the session, except a record
+//! rejected by its topic. That is noted in [`Refusals`], and the transaction is retried without it.
 
 use super::deliveries::{Failed, Pending, Wait};
 use super::error::SessionError;
@@ -26,7 +26,7 @@ pub(super) struct Transactions {
     pub refusals: Refusals,
 }
 
-/// Repeats a call until its outcome is known.
+/// Retries a call until its outcome is known.
 async fn until_known(
     call: impl AsyncFn() -> Result<(), TransactionError>,
 ) -> Result<(), TransactionError> {
@@ -38,7 +38,7 @@ async fn until_known(
     }
 }
 
-/// The refusal of a record, if the transaction has failed by one.
+/// Returns the record rejection that failed the transaction, if any.
 fn refusal(error: &TransactionError) -> Option<ProduceError> {
     let TransactionError::Abortable(TransactionCause::Produce(error)) = error else { return None };
     error.is_about_record().then(|| (**error).clone())
@@ -88,7 +88,7 @@ impl Transactions {
         self.check(Wait::ForRoom).await
     }
 
-    /// No letter is returned as refused: the transaction fails instead.
+    /// A rejected dead letter fails the transaction instead of being returned.
     pub(super) async fn write_letters(
         &mut self,
         letters: Vec<(Output, &Input)>,
@@ -119,7 +119,7 @@ impl Transactions {
         });
         self.pending.push(results, vec![(0, taken)], |record| keep(&record));
         let Some(failed) = failed else { return Ok(sent?) };
-        // The refusal is this record's only if it is no earlier one's.
+        // Flush first, since the rejection may belong to an earlier record.
         self.flush().await?;
         self.note(vec![failed])
     }
@@ -131,7 +131,7 @@ impl Transactions {
     }
 
     pub(super) async fn flush(&mut self) -> Result<(), SessionError> {
-        // Each delivery says what became of it.
+        // Errors are reported per delivery.
         let _ = self.producer.flush().await;
         self.check(Wait::ForAll).await
     }

@@ -1,4 +1,4 @@
-//! Start and stop.
+//! Worker startup and shutdown.
 
 use super::board::StatusBoard;
 use super::config::{StartError, WorkerConfig};
@@ -24,17 +24,17 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 /// A topology's nodes call each other by recursion.
 const STACK_BYTES: usize = 16 * 1024 * 1024;
-/// The random name of a worker's directory, by which the group knows it again after a restart.
+/// File with the directory's random id, which identifies the worker across restarts.
 const PROCESS_FILE: &str = "process-id";
 const MEMBER_FILE: &str = "member-id";
-/// Databases are in a folder of their own, which can be put aside.
+/// Databases use a separate directory so that it can be moved aside.
 const STATE_FOLDER: &str = "state";
 
 /// Starts workers.
 #[derive(Debug)]
 pub struct Worker;
 
-/// A running worker; it stops when this is dropped, and orderly with [`WorkerHandle::shutdown`].
+/// A running worker, which stops on drop. Use [`WorkerHandle::shutdown`] to stop gracefully.
 #[derive(Debug)]
 pub struct WorkerHandle {
     board: StatusBoard,
@@ -51,20 +51,20 @@ pub struct WorkerHandle {
     stop: DropGuard,
 }
 
-/// The worker stopped before what was waited for.
+/// The worker stopped before the awaited condition was met.
 #[derive(Debug, thiserror::Error)]
 #[error("the worker has stopped{}", .0.as_ref().map(|why| format!(": {why}")).unwrap_or_default())]
 pub struct Stopped(Option<String>);
 
 impl Worker {
-    /// Opens the state and starts the loop. The cluster need not be there yet: the worker waits for it, and says so in
-    /// its status.
+    /// Opens the state and starts processing. If the cluster is unavailable, the worker waits and
+    /// reports this in its status.
     pub async fn start(config: WorkerConfig) -> Result<WorkerHandle, StartError> {
         Worker::start_with_listener(config, None).await
     }
 
-    /// [`Worker::start`] that serves the topology's queryable stores over HTTP. Other workers can only query the partitions of one that
-    /// has a listener.
+    /// [`Worker::start`] that serves the topology's queryable stores over HTTP. Other workers can
+    /// only query the partitions of one that has a listener.
     pub async fn start_with_listener(
         config: WorkerConfig,
         query_listener: Option<QueryListener>,
@@ -162,9 +162,9 @@ impl Worker {
     }
 }
 
-/// Starts the thread; what is returned turns false when it has ended and the state is closed.
+/// Starts the thread. The receiver turns `false` once it has exited and closed the state.
 fn spawn(thread: StreamThread, board: StatusBoard) -> Result<watch::Receiver<bool>, StartError> {
-    /// Tells of the end, also of an end by a panic.
+    /// Signals thread exit, including on panic.
     struct End(watch::Sender<bool>, StatusBoard);
     impl Drop for End {
         fn drop(&mut self) {
@@ -182,7 +182,7 @@ fn spawn(thread: StreamThread, board: StatusBoard) -> Result<watch::Receiver<boo
         .spawn(move || {
             let end = End(sender, board);
             thread.run();
-            // The database is closed before the end is told: the directory may be opened again then.
+            // Close the database before signaling, so that the directory can be reopened.
             drop(thread);
             drop(end);
         })
@@ -220,8 +220,8 @@ enum OpenError {
     Store(StoreError),
 }
 
-/// The worker's name as a static member. A coordinator gives a static member that comes back its old partitions,
-/// whatever it subscribes to now (KIP-345): with other topics it must come as somebody else.
+/// Returns the static member id. A returning static member gets its old partitions regardless of
+/// its subscription (KIP-345), so the id must change with the input topics.
 fn instance_id(application_id: &str, process_id: &str, inputs: &[String]) -> String {
     let topics = crc_fast::crc32_iscsi(inputs.join(",").as_bytes());
     format!("{application_id}-{process_id}-{topics:08x}{NAME_SUFFIX}")
@@ -240,37 +240,39 @@ fn process_id(dir: &Path) -> std::io::Result<String> {
 }
 
 impl WorkerHandle {
-    /// How the worker is now.
+    /// Returns the current status.
     pub fn status(&self) -> WorkerStatus {
         self.board.snapshot()
     }
 
-    /// The tasks of other workers whose states this one keeps a copy of.
+    /// Returns the status of this worker's standby tasks.
     pub fn standby_tasks(&self) -> Vec<StandbyStatus> {
         self.board.standbys().tasks
     }
 
-    /// The guarantee in use, which may change from [`Topology::initial_guarantee`](crate::Topology::initial_guarantee).
+    /// The guarantee in use, which may change from
+    /// [`Topology::initial_guarantee`](crate::Topology::initial_guarantee).
     pub fn guarantee(&self) -> Guarantee {
         self.board.guarantee()
     }
 
-    /// The dead-letter topic, once something has gone there.
+    /// Returns the dead-letter topic once it has been written to.
     pub fn dead_letter_topic(&self) -> Option<String> {
         self.board.dead_letter_topic()
     }
 
-    /// Where `/livez` and the others are served.
+    /// Returns the address of `/livez` and the other admin endpoints.
     pub fn admin_addr(&self) -> Option<SocketAddr> {
         self.admin_addr
     }
 
-    /// Where queries are served over HTTP.
+    /// Returns the address of the HTTP query listener.
     pub fn query_addr(&self) -> Option<SocketAddr> {
         self.query_addr
     }
 
-    /// Reads committed rows of a store that is queryable ([`crate::Topology::with_queryable_store`]), whichever workers have them.
+    /// Reads committed rows of a queryable store ([`crate::Topology::with_queryable_store`]) from
+    /// the workers that own them.
     pub async fn query<K: Datum, V: Datum>(
         &self,
         store: &str,
@@ -279,8 +281,8 @@ impl WorkerHandle {
         self.queries.run(store, query).await
     }
 
-    /// Waits until the group has processed, written and committed everything that is in its input topics now,
-    /// internal topics included. While somebody waits, the worker commits whenever there is nothing to read.
+    /// Waits until the group has processed and committed all current input, including internal
+    /// topics. During the wait, the worker commits whenever it is idle.
     pub async fn caught_up(&self) -> Result<(), Stopped> {
         self.eager.store(true, Ordering::Relaxed);
         let mut alive = self.alive.clone();
@@ -288,7 +290,7 @@ impl WorkerHandle {
             loop {
                 match lag::caught_up(&self.admin, &self.application_id, &self.inputs).await {
                     Ok(()) => return,
-                    // Topics that are not there yet, a broker that restarts.
+                    // For example, missing topics or a restarting broker.
                     Err(error) => tracing::debug!(%error, "waiting to catch up"),
                 }
                 tokio::time::sleep(Duration::from_millis(100)).await;
@@ -302,7 +304,7 @@ impl WorkerHandle {
         outcome
     }
 
-    /// Commits, closes the state, and waits for the end of it.
+    /// Commits, closes the state and waits for the worker to exit.
     pub async fn shutdown(self) {
         let WorkerHandle { client, mut alive, stop, .. } = self;
         drop(stop);

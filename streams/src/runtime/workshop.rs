@@ -1,12 +1,12 @@
-//! What a worker's tasks are made with, and how its thread waits for the cluster.
+//! Shared task resources, and blocking waits on the cluster.
 //!
 //! Opens stores to interactive queries.
 //!
-//! Fetches schemas before the records that need them are read or written, so that no record fails because a registry does not answer.
+//! Prefetches schemas, so that an unavailable registry never fails a record.
 //!
-//! Topics that were deleted and made anew during a session.
+//! Detects topics that are recreated during a session.
 //!
-//! Reads the topics of global tables into their stores: to their ends before the worker joins its group, then beside the input.
+//! Loads global tables before the worker joins its group, then updates them between input polls.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -31,22 +31,21 @@ use crate::store::{GLOBAL_PARTITION, GlobalStores};
 use crate::topology::{RegistryFormats, TaskId, Topology};
 use crate::{Fetch, FjallStores, Input, StoreError};
 
-/// What a wait for the cluster may still take once the worker is to stop. Giving up is safe: it is what a crash does.
+/// Grace period for cluster requests during shutdown. Giving up is as safe as a crash.
 const STOP_GRACE: Duration = Duration::from_secs(5);
-/// A wait for the cluster that people should know of.
+/// Wait after which a slow cluster is reported.
 const LONG_WAIT: Duration = Duration::from_secs(10);
-/// Before a registry is asked again.
+/// Backoff between registry attempts.
 const PAUSE: Duration = Duration::from_millis(500);
-/// A wait for an answer that people should know of.
+/// Wait after which a slow registry is reported.
 const SLOW: Duration = Duration::from_secs(1);
-/// Records of one poll.
 const POLL_RECORDS: usize = 5_000;
-/// A poll that passes only markers returns no sooner.
+/// Poll timeout. A poll that sees only transaction markers takes this long.
 const POLL: Duration = Duration::from_millis(20);
-/// Polls between two polls of the input, which a busy table must not keep waiting.
+/// Maximum polls between input polls, so that a busy table cannot starve the input.
 const MAX_POLLS: usize = 10;
 
-/// What tasks are made with.
+/// Resources shared by a worker's tasks.
 #[derive(Clone, Debug)]
 pub(super) struct Workshop {
     pub runtime: Handle,
@@ -60,7 +59,7 @@ pub(super) struct Workshop {
     /// The stores that queries may read.
     pub queried: Arc<LocalStores>,
     pub stop: CancellationToken,
-    /// It is used beside the processing thread, which waits when it stops this one.
+    /// Whether this is a background thread, which the processing thread joins when stopping it.
     pub is_background: bool,
 }
 
@@ -70,7 +69,7 @@ pub(super) fn now_ms() -> i64 {
     i64::try_from(now.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// Queries are answered until this is dropped.
+/// Queries are served until this guard is dropped.
 pub(super) struct Answering<'a>(&'a LocalStores);
 
 impl Drop for Answering<'_> {
@@ -87,7 +86,8 @@ pub(super) struct Globals {
 }
 
 impl Workshop {
-    /// Waits for something of the cluster; not much longer than the worker is wanted. A long wait is shown in the status.
+    /// Blocks on a cluster request, giving up shortly after shutdown. Reports long waits in the
+    /// status.
     pub(super) fn wait<T>(&self, work: impl Future<Output = T>) -> Result<T, SessionError> {
         if self.is_background {
             let done = self.runtime.block_on(self.stop.run_until_cancelled(work));
@@ -111,7 +111,7 @@ impl Workshop {
         })
     }
 
-    /// Begins a session's queries, once the global tables are read.
+    /// Enables queries for a session, after the global tables are loaded.
     pub(super) fn answer_queries(&self, plan: &Plan) -> Result<Answering<'_>, StoreError> {
         let answering = Answering(&self.queried);
         self.queried.set_partitions(plan.inputs.clone());
@@ -122,7 +122,7 @@ impl Workshop {
         Ok(answering)
     }
 
-    /// Once the tasks are restored.
+    /// Enables queries on restored tasks.
     pub(super) fn answer_from_tasks(
         &self,
         session: &Session,
@@ -158,9 +158,10 @@ impl Workshop {
         Ok(())
     }
 
-    /// Waits until everything can be written.
+    /// Waits until all writer schemas are available.
     pub(super) fn await_written_schemas(&self) -> Result<(), SessionError> {
-        // The registry may refuse one for the other, and a sink without a schema would wait for the one that comes after it.
+        // The schemas may be mutually incompatible, and a sink without a schema would wait for a
+        // later sink's.
         if let Some(subject) = self.registry_formats.subject_with_two_schemas() {
             return Err(SessionError::TwoSchemas(subject.to_owned()));
         }
@@ -168,19 +169,20 @@ impl Workshop {
         Ok(())
     }
 
-    /// Waits until `input` can be read. A bounded cache may have lost its schema since it was polled.
+    /// Waits until `input` can be read. A bounded cache may have lost its schema since it was
+    /// polled.
     pub(super) fn await_schemas(&self, input: &Input) -> Result<(), SessionError> {
         while self.registry_formats.are_read() && !self.fetch_all(self.schemas_of(input))? {}
         Ok(())
     }
 
-    /// What has to be fetched before `input` is read.
+    /// Returns the fetches needed to read `input`.
     pub(super) fn schemas_of<'a>(&'a self, input: &'a Input) -> impl Iterator<Item = Fetch<'a>> {
         self.registry_formats.for_reading(&input.topic, input.key.as_ref(), input.value.as_ref())
     }
 
-    /// The records of a poll, once their schemas are there. If one is not, there are none, and a later poll gives them again; the worker
-    /// goes on to commit, and stays in its group.
+    /// Returns the polled records once their schemas are available. Otherwise returns none and
+    /// leaves them for a later poll, so that the worker keeps committing and stays in its group.
     pub(super) fn with_schemas(
         &self,
         session: &Session,
@@ -193,7 +195,7 @@ impl Workshop {
         let fetches = records
             .iter()
             .flat_map(|r| formats.for_reading(&r.topic, r.key.as_ref(), r.value.as_ref()));
-        // A worker that is to stop commits what it has processed.
+        // A stopping worker still commits its processed input.
         if self.fetch_all(fetches).unwrap_or(false) {
             self.board.set_registry_wait(None);
             return Ok(records);
@@ -207,7 +209,7 @@ impl Workshop {
         Ok(Vec::new())
     }
 
-    /// Whether all went well. After a failure, which the status shows, it pauses.
+    /// Returns whether all fetches succeeded. On failure, updates the status and backs off.
     fn fetch_all<'a>(
         &self,
         fetches: impl Iterator<Item = Fetch<'a>>,
@@ -238,7 +240,8 @@ impl Workshop {
         fetched.is_ok()
     }
 
-    /// Ends the session if one of `topics` is another topic than the plan's. Returns the error of one that the brokers do not describe.
+    /// Ends the session if a topic's id differs from the plan. Returns the error of any topic that
+    /// cannot be described.
     pub(super) fn check_topic_ids(
         &self,
         plan: &Plan,
@@ -260,9 +263,10 @@ impl Workshop {
         Ok(missing)
     }
 
-    /// Before a task starts or is copied. A new changelog, as after a reset of the app, must not be taken for one that has lost its records
-    /// and be written again: the next session clears the local state. Of a new input, the group may have offsets that another worker has
-    /// committed: they count if this one has never begun to read the old topic.
+    /// Checks topic ids before an active or standby task starts. A recreated changelog, as after a
+    /// reset, must not be treated as truncated and rewritten, so the next session clears the local
+    /// state. For a recreated input, offsets committed by another worker are valid if this one
+    /// never read the old topic.
     pub(super) fn check_task_topics(&self, plan: &Plan) -> Result<(), SessionError> {
         let changelogs = self.topology.stores().iter().map(|s| s.changelog(&self.application_id));
         self.check_topic_ids(plan, changelogs.chain(plan.inputs.keys().cloned())).map(drop)
@@ -311,7 +315,6 @@ impl Workshop {
         Ok(Globals { stores, consumer: Some(consumer) })
     }
 
-    /// Takes what has been fetched into the stores.
     pub(super) fn update_globals(
         &self,
         plan: &Plan,
@@ -342,7 +345,8 @@ impl Workshop {
         };
         super::process::check_topics(consumer, plan, &records)?;
         let records: Vec<_> = records.into_iter().map(input).collect();
-        // A fetch may push another schema out of the cache, so there is none between finding a record's schema and applying the record.
+        // A fetch can evict a cached schema, so do not fetch between checking and applying a
+        // record.
         let mut rest = records.as_slice();
         while let Some((first, others)) = rest.split_first() {
             self.await_schemas(first)?;

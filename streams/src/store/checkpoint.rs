@@ -1,14 +1,14 @@
-//! The metadata of a store whose changelog is still being read: that of a standby task, or of a restoration that was cut short.
+//! Metadata of a partially restored store, from a standby task or an interrupted restoration.
 //!
-//! The stores of such a task need not be at one commit, so its state is never taken for whole. Each store has what its reader needs to go on.
-//! Releases that know no checkpoints cannot read one, and rebuild the state.
+//! The task's stores may be at different commits, so its state is never treated as complete. Each
+//! store records where its reader resumes. Releases without checkpoint support rebuild the state.
 
 use super::meta::{MetaError, Progress, StoreMeta};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 const MARK: &[u8] = b"checkpoint";
 
-/// Where a changelog's reader goes on, and what it knows of the records before.
+/// Resume point and state of a changelog reader.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Resume {
     pub offset: i64,
@@ -16,7 +16,7 @@ pub(crate) struct Resume {
     pub claim: i64,
     /// The highest commit number seen.
     pub highest: u64,
-    /// What the last commit includes whose rows are in the store.
+    /// Progress of the last commit applied to the store.
     pub included: Option<Progress>,
 }
 
@@ -30,7 +30,7 @@ impl Resume {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Checkpoint {
     pub resume: Resume,
-    /// How far the changelog was read, and the progress of the whole state on which the reading began.
+    /// The changelog position, and the progress of the complete state from which reading started.
     pub meta: StoreMeta,
 }
 
@@ -80,7 +80,7 @@ mod tests {
     use protocol::Uuid;
 
     #[test]
-    fn it_reads_what_it_wrote_and_is_never_taken_for_a_commit() {
+    fn round_trips_and_is_never_parsed_as_a_commit() {
         let mut progress = Progress { commit: 7, incarnation: 42, ..Progress::default() };
         let position = Position { topic_id: Uuid([3; 16]), next: 11, epoch: 4 };
         progress.positions.insert(("lines".into(), 2), position);

@@ -1,7 +1,7 @@
-//! A worker's fjall database, which is opened again after an error.
+//! A worker's fjall database, which is reopened after an error.
 //!
-//! A database that could not write, since the volume was full for example, takes no commit any more, also when there is room
-//! again. What it has acknowledged is on the disk: so it is closed, and read again.
+//! After a write failure, such as a full volume, the database rejects all commits even once space
+//! is freed. Acknowledged writes are on disk, so it is safe to close and reopen it.
 
 use super::{CACHE_BYTES, StoreError};
 use fjall::Database;
@@ -12,19 +12,19 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 const MAX_JOURNAL_BYTES: u64 = 128 * 1024 * 1024;
-/// Flushes and compactions. fjall's first thread only flushes, and spins for as long as a compaction waits for one of the others: so there
-/// is another for each of the four threads that restore.
+/// Flush and compaction threads. fjall's first thread only flushes, and spins while a compaction
+/// waits for another thread, so add one for each of the four restoration threads.
 const BACKGROUND_THREADS: usize = 5;
 
 pub(super) struct Reopened {
     path: PathBuf,
-    /// `None` when it could not be opened again yet.
+    /// `None` until reopening succeeds.
     database: Mutex<Option<Database>>,
     has_failed: AtomicBool,
 }
 
 impl Reopened {
-    /// Opens the database in `path`. One that cannot be read is put aside (`<path>.broken`) and begun anew.
+    /// Opens the database in `path`. An unreadable one is moved to `<path>.broken` and recreated.
     pub(super) fn open(path: &Path) -> Result<Reopened, StoreError> {
         let database = Mutex::new(Some(open_or_begin(path)?));
         Ok(Reopened { path: path.to_owned(), database, has_failed: AtomicBool::new(false) })
@@ -34,7 +34,7 @@ impl Reopened {
         &self.path
     }
 
-    /// The database, opened again if it has failed. Whoever has used it until then must have dropped it.
+    /// Returns the database, reopening it after a failure. All old handles must be dropped first.
     pub(super) fn database(&self) -> Result<Database, StoreError> {
         let mut database = self.database.lock();
         if self.has_failed.swap(false, Ordering::AcqRel) {
@@ -48,7 +48,7 @@ impl Reopened {
         Ok(database.insert(opened).clone())
     }
 
-    /// Takes note of an error.
+    /// Marks the database as failed on error.
     pub(super) fn checked<T>(&self, result: fjall::Result<T>) -> Result<T, StoreError> {
         if result.is_err() {
             self.has_failed.store(true, Ordering::Release);
@@ -86,7 +86,7 @@ fn open(path: &Path) -> fjall::Result<Database> {
         .open()
 }
 
-/// Whether the files are as they should be, and only cannot grow.
+/// Returns whether the error is a lack of space rather than corruption.
 fn is_out_of_room(error: &fjall::Error) -> bool {
     let causes = std::iter::successors(error.source(), |error| (*error).source());
     causes.filter_map(|cause| cause.downcast_ref::<std::io::Error>()).any(|error| {

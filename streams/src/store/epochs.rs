@@ -1,17 +1,17 @@
-//! Leader epochs: which of two records at the same offset is the later one.
+//! Leader epochs, which order records that have the same offset.
 //!
-//! A partition may lose its last records, or all of them, and write others at the same offsets: those have a higher leader
-//! epoch. State and changelogs of release 0.1 hold no epochs. So they are written behind everything that its readers know,
-//! in the order of the positions and origins that they belong to.
+//! After truncation, a partition reuses offsets with a higher leader epoch. Release 0.1 stores no
+//! epochs, so they are appended after the fields that it reads, in the order of their positions and
+//! origins.
 
 use super::meta::{MetaError, OriginOffset, Position, Progress};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use std::cmp::Ordering;
 
-/// The epoch of what release 0.1 has written.
+/// Epoch of data written by release 0.1.
 pub(crate) const UNKNOWN: i32 = -1;
 
-/// Two unknown epochs, or one, say nothing.
+/// An unknown epoch compares equal to any other.
 fn order(a: i32, b: i32) -> Ordering {
     if a < 0 || b < 0 { Ordering::Equal } else { a.cmp(&b) }
 }
@@ -42,7 +42,6 @@ impl Progress {
         positions.chain(self.origins.values().map(|seen| seen.epoch))
     }
 
-    /// Whether there is any epoch to write.
     pub(crate) fn has_epochs(&self) -> bool {
         self.epochs().any(|epoch| epoch >= 0)
     }
@@ -51,7 +50,7 @@ impl Progress {
         self.epochs().for_each(|epoch| out.put_i32(epoch));
     }
 
-    /// Reads what [`Progress::encode_epochs`] has written of the same progress.
+    /// Decodes the output of [`Progress::encode_epochs`] for the same progress.
     pub(crate) fn decode_epochs(&mut self, input: &mut Bytes) -> Result<(), MetaError> {
         for epoch in self.epochs_mut() {
             *epoch = input.try_get_i32().map_err(|_| MetaError::NotEnough)?;
@@ -66,7 +65,7 @@ mod tests {
     use protocol::Uuid;
 
     #[test]
-    fn a_later_epoch_makes_a_record_new_at_an_offset_that_was_read() {
+    fn higher_epoch_at_reused_offset_is_a_new_record() {
         let read = |epoch| Position { topic_id: Uuid::ZERO, next: 10, epoch };
         for (epoch, offset, known) in [(5, 9, true), (4, 9, true), (5, 10, false), (6, 0, false)] {
             assert_eq!(read(5).includes(offset, epoch), known, "{epoch} {offset}");

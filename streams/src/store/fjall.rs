@@ -1,8 +1,8 @@
-//! Stores on disk: one fjall database a worker, one keyspace a store and partition.
+//! On-disk stores: one fjall database per worker, and one keyspace per store partition.
 //!
-//! One database means one journal, one block cache and one write buffer however many stores there are. Commits go to
-//! the operating system before they return: they survive `kill -9`, and what a power failure takes is a suffix, which
-//! the changelog gives back. Keys have one byte in front: 0 is the metadata, 1 a row.
+//! All stores share one journal, block cache and write buffer. Commits reach the operating system
+//! before returning, so they survive `kill -9`. A power failure loses only a suffix, which the
+//! changelog restores. Keys have a one-byte prefix: 0 for metadata, 1 for rows.
 
 mod bulk;
 mod compaction;
@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 pub(super) const META: &[u8] = &[0];
 const ROW: u8 = 1;
-/// What a store keeps in memory before it writes a table.
+/// Memtable size per store.
 const MEMTABLE_BYTES: u64 = 8 * 1024 * 1024;
 
 /// A worker's database.
@@ -37,20 +37,21 @@ impl std::fmt::Debug for FjallStores {
 }
 
 impl FjallStores {
-    /// Opens the database in `path`. One that cannot be read is put aside (`<path>.broken`) and begun anew: the
-    /// changelog holds everything. A database that another process has open is an error.
+    /// Opens the database in `path`. An unreadable one is moved to `<path>.broken` and recreated,
+    /// since the changelog has all data. Fails if another process has it open.
     ///
-    /// After an error of one of its stores, all of them must be dropped, and opened again.
+    /// After an error in any store, all stores must be dropped and reopened.
     pub fn open(path: &Path) -> Result<FjallStores, StoreError> {
         Ok(FjallStores { shared: Arc::new(Reopened::open(path)?), stop: CancellationToken::new() })
     }
 
-    /// The same database. Once `stop` is cancelled, loads into the stores that this opens wait for no flush or compaction.
+    /// Returns a handle whose loads stop waiting for flushes and compactions once `stop` is
+    /// cancelled.
     pub(crate) fn with_stop(&self, stop: &CancellationToken) -> FjallStores {
         FjallStores { shared: self.shared.clone(), stop: stop.clone() }
     }
 
-    /// Writes what is still in the operating system's buffers to the disk.
+    /// Syncs buffered writes to disk.
     pub fn sync(&self) -> Result<(), StoreError> {
         self.shared.checked(self.shared.database()?.persist(PersistMode::SyncAll))
     }
@@ -118,7 +119,8 @@ pub(super) fn row(key: &[u8]) -> Vec<u8> {
     row
 }
 
-/// The bounds of a range of rows. A bound that is longer than any key is cut to one byte more than that, which selects the same rows.
+/// The bounds of a range of rows. A bound that is longer than any key is cut to one byte more than
+/// that, which selects the same rows.
 pub(super) fn row_bounds(range: &KeyRange) -> (Bound<Vec<u8>>, Bound<Vec<u8>>) {
     let cut = |key: &[u8]| row(key.get(..=MAX_KEY_BYTES).unwrap_or(key));
     match range.bounds() {
@@ -213,7 +215,7 @@ mod tests {
         rows
     }
 
-    /// Both engines answer the same to the same.
+    /// Checks behaviour that both engines must share.
     fn exercise(engine: &dyn StateEngine) {
         let mut store = engine.open(&["a", "b"], 3).unwrap();
         assert_eq!(store.meta(0).unwrap(), None);
@@ -247,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn both_engines_are_alike() {
+    fn both_engines_behave_identically() {
         exercise(&MemoryStores::new());
         let dir = tempfile::tempdir().unwrap();
         exercise(&FjallStores::open(dir.path()).unwrap());
@@ -273,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn a_database_in_use_is_an_error_and_a_broken_one_is_put_aside() {
+    fn locked_database_fails_and_corrupt_one_is_moved_aside() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("state");
         let engine = FjallStores::open(&path).unwrap();

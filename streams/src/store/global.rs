@@ -1,4 +1,4 @@
-//! The stores of global tables. Their topics are their changelogs: rows are kept with how far each partition is.
+//! Global table stores. Their topics act as changelogs, so rows are stored with partition offsets.
 
 use super::meta::{Position, Progress};
 use super::{MAX_KEY_BYTES, StateEngine, StateStore, StoreError, Write};
@@ -10,13 +10,13 @@ use protocol::{Str, Uuid};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Names the files of a global table: no task has this partition.
+/// Partition number for a global table's files. No task uses it.
 pub(crate) const GLOBAL_PARTITION: i32 = i32::MAX;
 
-/// Stands for a value that cannot be converted. No plain serde but that of bytes reads it.
+/// Placeholder for an unconvertible value. Among plain serdes, only the bytes serde accepts it.
 const UNREADABLE: &[u8] = b"\xffunreadable";
 
-/// Follows the conversion in the meta of a store that lacks a record which the registry may make readable later.
+/// Appended to the conversion in a store's metadata if a missing record may become readable later.
 const INCOMPLETE: &[u8] = b";incomplete";
 
 #[derive(Debug)]
@@ -29,12 +29,12 @@ struct Table {
     is_incomplete: bool,
 }
 
-/// The global tables of a worker, in the order of the topology's. Clones are handles of the same stores.
+/// A worker's global tables, in topology order. Clones share the stores.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct GlobalStores(Arc<Mutex<Vec<Table>>>);
 
 impl GlobalStores {
-    /// A store whose rows are of another topic than the present one, were converted otherwise, or are [`INCOMPLETE`], is cleared.
+    /// Clears any store whose topic or conversion has changed, or that is [`INCOMPLETE`].
     pub(crate) fn open(
         engine: &dyn StateEngine,
         tables: &[GlobalTable],
@@ -70,15 +70,15 @@ impl GlobalStores {
         table.map_or(Ok(None), |table| table.store.get(0, key))
     }
 
-    /// Where a partition is to be read from; `None` for its beginning.
+    /// Returns the offset to resume from, or `None` for the beginning.
     pub(crate) fn position(&self, topic: &Str, partition: i32) -> Option<i64> {
         let (tables, id) = (self.0.lock(), (topic.clone(), partition));
         let of_topic = tables.iter().filter(|table| table.definition.topic == *topic);
         of_topic.map(|table| Some(table.progress.positions.get(&id)?.next)).min()?
     }
 
-    /// Clears the tables that have read a partition of `topic` only to an offset before `log_start`: they may have rows whose removals
-    /// are gone.
+    /// Clears tables whose position in `topic` is before `log_start`, since they may have missed
+    /// tombstones.
     pub(crate) fn clear_if_behind(
         &self,
         topic: &Str,
@@ -96,8 +96,7 @@ impl GlobalStores {
         Ok(())
     }
 
-    /// Takes records into the tables of their topics, each table in one batch. Those without a key, or with one that no store takes, are
-    /// left out.
+    /// Applies records in one batch per table. Skips records with a missing or invalid key.
     pub(crate) fn apply(&self, records: &[Input]) -> Result<(), StoreError> {
         for Table { definition, topic_id, store, progress, is_incomplete } in
             self.0.lock().iter_mut()
@@ -127,7 +126,7 @@ impl GlobalStores {
     }
 }
 
-/// The key and value that a record has in the store. Of the records of a batch that cannot be read, the first is logged.
+/// Converts a record to a stored key and value. Logs only the first unreadable record of a batch.
 fn row(
     table: &GlobalTable,
     record: &Input,
@@ -151,7 +150,7 @@ mod tests {
     use crate::store::MemoryStores;
     use crate::{Codec, Format, Serde, Type, Value};
 
-    /// Its registry knows the schemas of JSON alone.
+    /// A codec whose registry has schemas only for JSON.
     #[derive(Debug)]
     struct Registered;
 
@@ -174,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_that_has_lacked_a_schema_is_read_again() {
+    fn reloads_table_after_missing_schema() {
         let (read, json) = (Format::new(Registered), Format::from(Serde::Json));
         let tables = [GlobalTable::new("g", "t", (read.clone(), read), (json.clone(), json))];
         let topic = Str::copy("t");

@@ -1,4 +1,5 @@
-//! Stores in memory: for workers that choose them, for the test driver, and for tests of crashes. A clone of [`MemoryStores`] is the same "disk".
+//! Stores in memory: for workers that choose them, for the test driver, and for tests of crashes. A
+//! clone of [`MemoryStores`] is the same "disk".
 
 use super::{KeyRange, StateEngine, StateStore, StoreError, Write};
 use bytes::Bytes;
@@ -13,7 +14,7 @@ struct Contents {
     meta: Option<Bytes>,
 }
 
-/// An engine whose files are maps.
+/// An in-memory state engine.
 #[derive(Clone, Debug, Default)]
 pub struct MemoryStores {
     stores: Arc<Mutex<HashMap<String, Contents>>>,

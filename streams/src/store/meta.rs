@@ -1,39 +1,39 @@
-//! What a commit says of itself: which commit it is and which input it includes.
+//! Commit metadata: the commit's identity and input positions.
 //!
-//! It is written twice: into the changelog, with the last record of the commit, and into every store's keyspace, in
-//! the same batch as the state. Wherever the state comes from, it therefore knows the input that it includes.
+//! It is written to the changelog with the commit's last record, and to every store's keyspace in
+//! the same batch as the state. State from either source therefore has its input positions.
 
 use super::epochs::UNKNOWN;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use protocol::{Str, Uuid};
 use std::collections::BTreeMap;
 
-/// Version of the encoding, in front of it.
+/// Encoding version, written first.
 const VERSION: u8 = 1;
-/// Stands where a claim would be.
 const NO_CLAIM: i64 = -1;
 const POSITION_MIN_BYTES: usize = 2 + 16 + 4 + 8;
 const VARIABLE_MIN_BYTES: usize = 2 + 8;
 const ORIGIN_BYTES: usize = 8 + 4 + 8 + 4;
 
-/// The next input record of a partition. The id tells a topic from one of the same name that was made anew.
+/// The next input record of a partition. The topic id distinguishes recreated topics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Position {
     pub topic_id: Uuid,
     pub next: i64,
-    /// Leader epoch of the record before it; [`UNKNOWN`] when the state is of release 0.1.
+    /// Leader epoch of the preceding record, or [`UNKNOWN`] for state from release 0.1.
     pub epoch: i32,
 }
 
-/// A partition that records in a repartition topic descend from: the first 8 bytes of the topic's id, and a number.
+/// Source partition of repartitioned records: the first 8 bytes of the topic id, and the partition
+/// number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct OriginPartition {
     pub topic: u64,
     pub partition: i32,
 }
 
-/// A record's place among the descendants of its origin partition: the record that it descends from, by leader epoch and
-/// offset, and its number among those of that record.
+/// Position of a derived record: its source record's leader epoch and offset, and its index among
+/// that record's results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct OriginOffset {
     pub epoch: i32,
@@ -41,17 +41,17 @@ pub(crate) struct OriginOffset {
     pub index: u32,
 }
 
-/// How far a task is.
+/// A task's processing progress.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Progress {
     /// Number of the commit, counting up over all incarnations of the task.
     pub commit: u64,
-    /// Random, one a task incarnation: tells two attempts at the same commit apart.
+    /// Random id of the task incarnation. Distinguishes attempts at the same commit.
     pub incarnation: u64,
     pub positions: BTreeMap<(Str, i32), Position>,
-    /// The last record seen of each origin: what comes again is left out.
+    /// The last record seen from each origin, for deduplication.
     pub origins: BTreeMap<OriginPartition, OriginOffset>,
-    /// Stream time, and the other variables of the task. Release 0.1 has none, so they are written behind all that it reads.
+    /// Stream time and other task variables. Appended after the fields that release 0.1 reads.
     pub variables: BTreeMap<Str, i64>,
 }
 
@@ -64,9 +64,11 @@ pub(crate) struct StoreMeta {
     pub progress: Progress,
     /// Offset of the claim under which the state was written, if it was under one.
     pub claim: Option<i64>,
-    /// Leader epoch of the changelog record before `changelog_next`; [`UNKNOWN`] when an earlier release has written the state.
+    /// Leader epoch of the changelog record before `changelog_next`; [`UNKNOWN`] when an earlier
+    /// release has written the state.
     pub changelog_epoch: i32,
-    /// The wall clock when the store was at the end of its changelog. Release 0.1 has none, so it is written last.
+    /// The wall clock when the store was at the end of its changelog. Release 0.1 has none, so it
+    /// is written last.
     pub written_ms: Option<i64>,
 }
 
@@ -154,7 +156,7 @@ impl Progress {
     }
 }
 
-/// A count that the remaining bytes can hold.
+/// Reads a count and checks it against the remaining bytes.
 fn count(input: &mut Bytes, each: usize) -> Result<usize, MetaError> {
     let count = input.try_get_u32().map_err(|_| MetaError::NotEnough)? as usize;
     if count.saturating_mul(each) > input.remaining() {
@@ -183,7 +185,7 @@ impl StoreMeta {
         body.put_slice(&self.changelog_id.0);
         body.put_i64(self.changelog_next);
         self.progress.encode(&mut body);
-        // At the end, where readers that do not know it leave it out.
+        // Written last, so that older readers ignore it.
         let has_variables = !self.progress.variables.is_empty() || self.written_ms.is_some();
         let has_epochs = has_variables || self.changelog_epoch >= 0 || self.progress.has_epochs();
         if let Some(claim) = self.claim.or(has_epochs.then_some(NO_CLAIM)) {
@@ -261,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn it_reads_what_it_wrote() {
+    fn round_trips() {
         assert_eq!(StoreMeta::decode(meta().encode()), Ok(meta()));
         let unclaimed = StoreMeta { claim: None, ..meta() };
         assert_eq!(StoreMeta::decode(unclaimed.encode()), Ok(unclaimed));
@@ -274,9 +276,9 @@ mod tests {
         assert_eq!(StoreMeta::decode(empty.encode()), Ok(empty));
     }
 
-    /// What earlier releases have written ends before the changelog's epoch, or before all epochs.
+    /// Older encodings end before the changelog epoch, or before all epochs.
     #[test]
-    fn it_reads_what_earlier_releases_wrote() {
+    fn decodes_older_encodings() {
         let cut = |whole: &StoreMeta, bytes: usize| {
             let whole = whole.encode();
             let body = &whole[4..whole.len() - bytes];
@@ -290,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_byte_is_noticed_wherever_it_is() {
+    fn detects_corruption_of_any_byte() {
         let bytes = meta().encode();
         for i in 0..bytes.len() {
             let mut broken = bytes.to_vec();
@@ -301,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn a_progress_from_the_network_may_be_anything() {
+    fn decoding_arbitrary_progress_never_panics() {
         let mut whole = BytesMut::new();
         meta().progress.encode(&mut whole);
         for i in 0..whole.len() {

@@ -1,15 +1,17 @@
 //! State stores: the key-value state of a task, and its changelog.
 //!
-//! * [`StateStore`]: what a task asks of an engine; all stores of a task are behind one, so that a commit of all of
-//!   them is one atomic batch.
+//! * [`StateStore`]: the engine interface. One instance covers all of a task's stores, so that they
+//!   commit atomically.
 //! * [`MemoryStores`], [`FjallStores`]: the engines; `budget`: how much they cache.
-//! * [`changelog`]: how a commit is written to the changelog topics, and how state is rebuilt from them.
-//! * [`RestoredRows`], [`checkpoint`]: what a restoration writes before it is at its end.
+//! * [`changelog`]: how a commit is written to the changelog topics, and how state is rebuilt from
+//!   them.
+//! * [`RestoredRows`], [`checkpoint`]: intermediate writes during restoration.
 //! * `global`: the stores of global tables; `snapshot`: a store as queries read it.
-//! * [`meta`], [`epochs`]: what is stored beside the state: how much of the input and of the changelog it includes.
+//! * [`meta`], [`epochs`]: the input and changelog positions stored with the state.
 //!
-//! The source of truth is the changelog; what is on disk is a cache of it that is believed only if its metadata is
-//! whole and agrees over all stores of the task. Engines may block: they are called from dedicated threads only.
+//! The changelog is the source of truth. Local state is a cache, trusted only if its metadata is
+//! intact and consistent across the task's stores. Engines may block, so they run only on dedicated
+//! threads.
 
 mod budget;
 pub(crate) mod changelog;
@@ -36,10 +38,11 @@ pub(crate) use snapshot::StoreReader;
 use bytes::Bytes;
 use std::fmt::Debug;
 
-/// Longest key of a row. fjall takes 65,535 bytes, of which one is ours, and a scan may begin one byte behind a key.
+/// Maximum row key length. fjall allows 65,535 bytes, less one for the prefix and one for a scan
+/// bound.
 pub(crate) const MAX_KEY_BYTES: usize = u16::MAX as usize - 2;
 
-/// The engine failed; the task that meets it is closed, and rebuilt elsewhere or later.
+/// An engine failure. The affected task is closed and rebuilt, elsewhere or later.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     #[error("state store: {0}")]
@@ -57,7 +60,7 @@ pub type Write = (usize, Bytes, Option<Bytes>);
 pub trait StateStore: Send + Debug {
     fn get(&self, store: usize, key: &[u8]) -> Result<Option<Bytes>, StoreError>;
 
-    /// Visits up to `limit` entries of `store` in the order of their keys, from `from` on.
+    /// Visits up to `limit` entries of `store` in key order, starting at `from`.
     fn scan(
         &self,
         store: usize,
@@ -66,8 +69,8 @@ pub trait StateStore: Send + Debug {
         visit: &mut dyn FnMut(Bytes, Bytes),
     ) -> Result<(), StoreError>;
 
-    /// The first `limit` entries of a range that is not empty, in its direction. Unless an engine has its own way, this reads all of a
-    /// descending range.
+    /// Returns the first `limit` entries of a non-empty range, in its direction. The default
+    /// implementation reads a descending range in full.
     fn range(
         &self,
         store: usize,
@@ -80,11 +83,11 @@ pub trait StateStore: Send + Debug {
     /// The metadata last written for `store`.
     fn meta(&self, store: usize) -> Result<Option<Bytes>, StoreError>;
 
-    /// Applies all writes and, if given, the metadata of every store, atomically. It survives a crash of the process.
+    /// Applies all writes and, if given, the metadata of every store, atomically. It survives a
+    /// crash of the process.
     fn commit(&mut self, writes: Vec<Write>, meta: Option<Vec<Bytes>>) -> Result<(), StoreError>;
 
-    /// Applies rows that were read from the changelogs, one list for each store, and the metadata if given. Each store takes its part
-    /// atomically.
+    /// Applies restored rows, one list per store, and the metadata if given. Atomic per store.
     fn load(
         &mut self,
         rows: &mut [RestoredRows],
@@ -97,13 +100,13 @@ pub trait StateStore: Send + Debug {
         self.commit(writes, meta)
     }
 
-    /// Forgets everything in every store of the task.
+    /// Clears all of the task's stores.
     fn clear(&mut self) -> Result<(), StoreError>;
 }
 
 /// Opens the stores of tasks.
 pub trait StateEngine: Send + Sync + Debug {
-    /// `stores` are names that are unique in the app; with `partition` they name the files, so that a store keeps its
-    /// state when subtopologies are renumbered.
+    /// Opens a task's stores. Files are named by the app-unique store name and `partition`, so
+    /// state survives the renumbering of subtopologies.
     fn open(&self, stores: &[&str], partition: i32) -> Result<Box<dyn StateStore>, StoreError>;
 }

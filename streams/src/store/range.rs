@@ -9,7 +9,7 @@ use std::ops::{Bound, RangeBounds};
 pub struct KeyRange {
     pub low: Bound<Bytes>,
     pub high: Bound<Bytes>,
-    /// From the highest key down.
+    /// Whether to read in descending order.
     pub descending: bool,
 }
 
@@ -41,7 +41,7 @@ impl KeyRange {
         RangeBounds::<[u8]>::contains(&self.bounds(), key)
     }
 
-    /// Whether the bounds leave no key between them. An engine is never given such a range.
+    /// Returns whether the range is empty. Engines never receive an empty range.
     pub fn is_empty(&self) -> bool {
         use Bound::{Excluded, Included, Unbounded};
         match self.bounds() {
@@ -51,17 +51,17 @@ impl KeyRange {
         }
     }
 
-    /// Leaves out `key` and all that is read before it.
+    /// Advances the range past `key`.
     pub(crate) fn continue_after(&mut self, key: Bytes) {
         *(if self.descending { &mut self.high } else { &mut self.low }) = Bound::Excluded(key);
     }
 
-    /// Orders two keys as they are read.
+    /// Compares two keys in scan order.
     pub(crate) fn order(&self, a: &[u8], b: &[u8]) -> std::cmp::Ordering {
         if self.descending { b.cmp(a) } else { a.cmp(b) }
     }
 
-    /// The first `limit` of `rows`, which are those of the range in ascending order.
+    /// Visits the first `limit` rows in scan order. `rows` must be ascending.
     pub(crate) fn visit<T>(
         &self,
         rows: impl DoubleEndedIterator<Item = T>,
@@ -76,14 +76,13 @@ impl KeyRange {
     }
 }
 
-/// [`super::StateStore::range`] by ascending scans alone.
+/// Implements [`super::StateStore::range`] with only ascending scans.
 pub(super) fn by_scans<S: super::StateStore + ?Sized>(
     engine: &S,
     store: usize,
     range: &KeyRange,
     limit: usize,
 ) -> Result<Vec<(Bytes, Bytes)>, super::StoreError> {
-    /// Rows of one scan.
     const PAGE_ROWS: usize = 256;
     let mut from = match &range.low {
         Bound::Included(low) => low.to_vec(),

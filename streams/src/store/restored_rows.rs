@@ -1,12 +1,12 @@
-//! Rows that were read from a changelog and wait to be written together. They share one buffer, so a row costs no allocation.
+//! A batch of restored rows. They share one buffer to avoid per-row allocations.
 
-/// Bytes of a key that its entry holds: most comparisons of a sort need no others.
+/// Length of the inline key prefix, which settles most sort comparisons.
 const PREFIX_BYTES: usize = size_of::<u128>();
 
 /// Changes of one store, in the order of its changelog.
 #[derive(Debug, Default)]
 pub struct RestoredRows {
-    /// Each key, and behind it its value as the engine keeps it.
+    /// Each key followed by its value in engine format.
     data: Vec<u8>,
     entries: Vec<Entry>,
 }
@@ -41,7 +41,7 @@ impl RestoredRows {
             self.data.extend_from_slice(&timestamp_ms.to_be_bytes());
             self.data.extend_from_slice(value);
         }
-        // No record has 2 GiB.
+        // Records are smaller than 2 GiB.
         let length = |bytes: usize| u32::try_from(bytes).unwrap_or(u32::MAX);
         self.entries.push(Entry {
             prefix: u128::from_be_bytes(prefix),
@@ -51,7 +51,7 @@ impl RestoredRows {
         });
     }
 
-    /// Removes the rows, and keeps room for as many.
+    /// Removes the rows, keeping the capacity.
     pub(crate) fn clear(&mut self) {
         self.data.shrink_to(2 * self.data.len());
         self.entries.shrink_to(2 * self.entries.len());
@@ -64,18 +64,18 @@ impl RestoredRows {
         self.entries.shrink_to_fit();
     }
 
-    /// The memory that the rows take.
+    /// Returns the rows' memory usage.
     pub fn bytes(&self) -> usize {
         self.data.len() + self.entries.len() * size_of::<Entry>()
     }
 
-    /// Each key once, ascending, with its last value; `None` removes it.
+    /// Returns each key's last value in ascending key order. `None` is a deletion.
     pub fn sorted(&mut self) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
         let data = &self.data[..];
         let order = move |a: &Entry, b: &Entry| {
             a.prefix.cmp(&b.prefix).then_with(|| a.key(data).cmp(b.key(data)))
         };
-        // The sort is stable, and merges what is in order already: the rows of each commit.
+        // The sort is stable, and exploits the already sorted rows of each commit.
         self.entries.sort_by(order);
         let last = self.entries.chunk_by(move |a, b| order(a, b).is_eq()).filter_map(<[_]>::last);
         last.map(move |entry| (entry.key(data), entry.value(data)))
@@ -92,7 +92,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_last_value_of_each_key_counts(
+        fn last_value_of_each_key_wins(
             changes in vec((0..20_usize, vec(0..2_u8, 0..3), any::<Option<Vec<u8>>>(), any::<i64>()), 0..60)
         ) {
             let (mut rows, mut model) = (RestoredRows::default(), BTreeMap::new());

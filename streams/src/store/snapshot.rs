@@ -1,4 +1,4 @@
-//! A store as it was at one moment, for readers on other threads than its task's.
+//! Point-in-time store snapshots for readers on other threads.
 
 use super::fjall::{META, copy_row, row, row_bounds};
 use super::{GLOBAL_PARTITION, KeyRange, StateStore, StoreError, Write};
@@ -18,13 +18,13 @@ pub(crate) struct StoreReader {
 }
 
 impl StoreReader {
-    /// The rows and the metadata of one commit. Scans fail from `deadline` on.
+    /// Takes a snapshot of the latest commit. Scans fail after `deadline`.
     pub(crate) fn snapshot(&self, deadline: Instant) -> StoreSnapshot {
         StoreSnapshot { snapshot: self.database.snapshot(), reader: self.clone(), deadline }
     }
 }
 
-/// An engine with one store, which cannot be written.
+/// A read-only engine with one store.
 pub(crate) struct StoreSnapshot {
     snapshot: Snapshot,
     reader: StoreReader,
@@ -32,7 +32,7 @@ pub(crate) struct StoreSnapshot {
 }
 
 impl StoreSnapshot {
-    /// A value as tasks keep it: those of global tables have no timestamp.
+    /// Converts to the timestamped task format, which global table values lack.
     fn timestamped(&self, value: Bytes) -> Bytes {
         if self.reader.partition == GLOBAL_PARTITION { stored(&value, -1) } else { value }
     }

@@ -1,6 +1,6 @@
-//! The cache that merges updates: where a table's changes leave it, only the latest of each key goes on.
+//! The record cache, which forwards only the latest table update per key.
 //!
-//! `topology::cached` says at which nodes. All of it is flushed before each commit.
+//! `topology::cached` selects the cached nodes. The cache is fully flushed before each commit.
 
 mod update;
 mod values;
@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 use update::Update;
 use values::{add_size, write_key};
 
-/// What an entry takes beside its key and its values.
+/// Per-entry overhead, excluding the key and values.
 const ENTRY_BYTES: usize = size_of::<Update>() + 2 * size_of::<(Box<[u8]>, Box<Update>)>();
 
 #[derive(Debug, Default)]
@@ -23,14 +23,15 @@ pub(super) struct Cache {
     updates: HashMap<Box<[u8]>, Box<Update>>,
     bytes: usize,
     sequence: u64,
-    /// What is being flushed.
+    /// Updates being flushed.
     released: VecDeque<Box<Update>>,
-    /// Kept between records for its memory.
+    /// Reused across records to avoid allocation.
     key: Vec<u8>,
 }
 
 impl Cache {
-    /// Whether it takes changes. One that is off still does while it is flushed: no change may pass an earlier one.
+    /// Returns whether changes are cached. A disabled cache still accepts them while flushing, to
+    /// preserve order.
     pub(super) fn takes_changes(&self) -> bool {
         self.max_bytes > 0 || self.has_released()
     }
@@ -40,7 +41,7 @@ impl Cache {
         self.flush_if_full();
     }
 
-    /// Merges a change with the earlier ones of its key. What it leaves of `change` is to be dropped.
+    /// Merges `change` into its key's entry. The caller must then drop `change`.
     pub(super) fn put(
         &mut self,
         unit: usize,
@@ -78,7 +79,7 @@ impl Cache {
         self.flush_if_full();
     }
 
-    /// Updates refer to the buffers that their inputs were fetched into, with other records: so all that is read counts while any is held.
+    /// Charges for input while any update is cached, because updates retain shared fetch buffers.
     pub(super) fn count_input(&mut self, bytes: usize) {
         if !self.updates.is_empty() {
             self.bytes += bytes;

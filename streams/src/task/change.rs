@@ -1,6 +1,6 @@
-//! A table's change on its way through a repartition topic: old and new value in one record value, as Kafka Streams'
-//! `ChangedSerializer` writes them (KIP-904). The last byte says what is there: 0 the old value, 1 the new one, 2 both
-//! (the new one's length in front, as a zig-zag varint).
+//! Encodes a table change for a repartition topic, like Kafka Streams' `ChangedSerializer`
+//! (KIP-904). The last byte is 0 for the old value, 1 for the new one, or 2 for both, prefixed by
+//! the new value's length as a zig-zag varint.
 
 use crate::{Format, FormatError, Value};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
@@ -8,7 +8,7 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 const OLD: u8 = 0;
 const NEW: u8 = 1;
 const BOTH: u8 = 2;
-/// Of a 32-bit varint.
+/// Maximum length of a 32-bit varint.
 const MAX_VARINT_BYTES: usize = 5;
 
 #[derive(Debug, thiserror::Error, PartialEq)]
@@ -19,7 +19,7 @@ pub(crate) enum ChangeError {
     Format(#[from] FormatError),
 }
 
-/// `None` when there is neither: nothing changed.
+/// Returns `None` if both values are null.
 pub(crate) fn write(
     format: &Format,
     old: &Value,
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn anything_may_come_back_from_the_topic() {
+    fn decoding_arbitrary_bytes_never_panics() {
         let long = write(&text(), &Value::text("x"), &Value::from("y".repeat(5000)));
         let long = long.unwrap().unwrap();
         assert!(read(&text(), &long).is_ok());

@@ -1,4 +1,4 @@
-//! Writes what a task has read of its changelogs so far, so that whoever opens its state next only has to catch up.
+//! Checkpoints a partial restoration, so that the next one can resume from it.
 
 use super::compare::Local;
 use super::{Restoring, TaskStores};
@@ -31,13 +31,13 @@ impl Loading {
 }
 
 impl Restoring {
-    /// The memory of the rows that wait for a checkpoint.
+    /// Returns the size of the rows awaiting a checkpoint.
     pub(crate) fn unwritten_bytes(&self) -> usize {
         self.loading.iter().map(|store| store.rows.bytes()).sum()
     }
 
-    /// Writes the rows that were read, with the position from which each changelog is to be read on. A commit that may be unfinished stays
-    /// out, and is read again.
+    /// Writes the restored rows and each changelog's resume position. A possibly unfinished commit
+    /// is excluded and reread later.
     pub(crate) fn checkpoint(&mut self) -> Result<(), StoreError> {
         self.checkpoint_keeping_buffers()?;
         self.shrink_buffers();
@@ -48,7 +48,7 @@ impl Restoring {
         self.loading.iter_mut().for_each(|store| store.rows.shrink_to_fit());
     }
 
-    /// A checkpoint after which as many rows are expected again.
+    /// Writes a checkpoint and keeps the buffers' capacity.
     pub(crate) fn checkpoint_keeping_buffers(&mut self) -> Result<(), StoreError> {
         if !matches!(self.mode, Local::Followed) || !std::mem::take(&mut self.has_moved) {
             return Ok(());
@@ -78,8 +78,8 @@ impl Restoring {
         self.write_rows(Some(metas))
     }
 
-    /// The changelogs are read to where they ended at the task's wall clock. The state's age counts from then, unless it lacks a commit
-    /// that was read; returns whether it does so.
+    /// Records that the task has caught up as of its wall clock. Resets the state's age unless a
+    /// commit that was read is still unapplied, and returns whether it did.
     pub(crate) fn note_caught_up(&mut self) -> bool {
         self.take_finished_commits();
         let has_all = self.readers.iter().all(|reader| reader.held_rows() == 0);
@@ -110,13 +110,13 @@ impl Restoring {
 /// The metadata of a task's stores.
 #[derive(Debug, Default)]
 pub(super) struct Found {
-    /// One a store; none for new stores.
+    /// One per store. Empty for new stores.
     pub stores: Vec<Checkpoint>,
     /// Some store is at a checkpoint, and not at a commit.
     pub is_partial: bool,
 }
 
-/// The stores' metadata if every store has one and they agree; else why the state is of no use.
+/// Returns the stores' metadata if it is complete and consistent, or why the state is unusable.
 pub(super) fn read_metas(
     stores: &mut TaskStores,
     changelog_ids: &[Uuid],
@@ -142,7 +142,7 @@ pub(super) fn read_metas(
         }
     }
     let Some(first) = found.stores.first() else {
-        // New, or a restoration that was cut short before its first checkpoint.
+        // The state is new, or restoration was interrupted before its first checkpoint.
         stores.engine().clear()?;
         return Ok(Ok(found));
     };

@@ -1,8 +1,9 @@
 //! One task's part of a commit: the records for its changelogs, and the batch for its local store.
 //!
-//! How a task knows that nobody else writes to its changelogs: each record must land right behind what the task knows of them.
+//! Detects other changelog writers. Each write must land at the task's expected next offset.
 //!
-//! A store keeps its kind. An edit of the app that changes it under the same name would misread every row, so the task stops instead.
+//! Stops a task if an edit changed a store's kind but not its name, since every row would be
+//! misread.
 
 use std::collections::BTreeSet;
 
@@ -18,13 +19,12 @@ use crate::store::meta::{Progress, StoreMeta};
 use crate::store::{KeyRange, StoreError};
 use crate::topology::{Guarantee, RowLayout, StoreSpec};
 
-/// A commit under way.
 #[derive(Debug)]
 pub(crate) struct Commit {
     /// To be acknowledged before the commit is finished.
     pub changelog: Vec<ChangelogRecord>,
     pub(super) progress: Progress,
-    /// How many records it has for each store's changelog.
+    /// Number of records per store changelog.
     pub(super) records: Vec<i64>,
 }
 
@@ -43,7 +43,7 @@ impl Commit {
         Commit { changelog, progress, records }
     }
 
-    /// The offset behind its last record in each changelog. Takes from `offsets` one for each of its records.
+    /// Returns the commit's end offset in each changelog, consuming one of `offsets` per record.
     pub(crate) fn ends(&self, offsets: &mut impl Iterator<Item = i64>) -> Vec<Option<i64>> {
         let end = |count: &i64| {
             let last = usize::try_from(count - 1).ok()?;
@@ -53,7 +53,6 @@ impl Commit {
     }
 }
 
-/// A changelog record as a record to send.
 pub(crate) fn changelog_output(
     record: ChangelogRecord,
     specs: &[StoreSpec],
@@ -71,13 +70,13 @@ pub(crate) fn changelog_output(
     })
 }
 
-/// Why a commit was not taken into the local state.
+/// An error applying a commit to the local state.
 #[derive(Debug, thiserror::Error)]
 #[cfg_attr(not(feature = "simulation"), allow(unreachable_pub))]
 pub enum FinishError {
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// Whoever else wrote has the partition now, or had it for a while: the state is not what the changelog says.
+    /// Another worker owns or owned the partition, so the state has diverged from the changelog.
     #[error(
         "another worker has written to the changelog of the store `{store}` since this one read it: the state is \
          read again"
@@ -106,7 +105,8 @@ pub(super) struct Changelog {
     pub claim: i64,
     /// Leader epoch of the record before `next`, if it is known.
     pub epoch: i32,
-    /// The task has committed a transaction here, whose marker comes before anything else that it writes.
+    /// The task has committed a transaction here, whose marker comes before anything else that it
+    /// writes.
     pub ends_with_marker: bool,
 }
 
@@ -136,7 +136,8 @@ impl Task {
         self.next_commit(changes)
     }
 
-    /// [`Task::begin_commit`] without progress records, for changelogs that nobody restores from.
+    /// Like [`Task::begin_commit`] without progress records, for changelogs that are never
+    /// restored.
     pub(crate) fn begin_commit_of_rows(&mut self) -> Commit {
         self.next_commit(self.stores.changes())
     }
@@ -155,9 +156,9 @@ impl Task {
         Commit::new(self.changelogs.len(), changelog, self.progress.clone())
     }
 
-    /// Finishes a commit whose changelog records, if there were any, are acknowledged: `ends` are the offsets behind
-    /// the last one of each store's changelog, `None` for a store without changes. Fails when somebody else has written
-    /// to a changelog meanwhile: the task must be abandoned then.
+    /// Finishes a commit once its changelog records are acknowledged. `ends` has each store's end
+    /// offset, or `None` if it is unchanged. Fails if another worker has written to a changelog, in
+    /// which case the task must be abandoned.
     pub(crate) fn finish_commit(
         &mut self,
         commit: Commit,
@@ -188,7 +189,7 @@ impl Task {
         self.stores.commit(meta)
     }
 
-    /// Moves on behind what was written to the changelogs.
+    /// Advances the changelog positions past the written records.
     pub(super) fn follow(
         &mut self,
         commit: &Commit,
@@ -204,7 +205,6 @@ impl Task {
         Ok(())
     }
 
-    /// The metadata of every store.
     pub(super) fn metas(
         &self,
         progress: &Progress,
@@ -221,7 +221,6 @@ impl Task {
         self.changelogs.iter().map(|changelog| meta(changelog).encode()).collect()
     }
 
-    /// Records for the task's changelogs, as records to send.
     pub(crate) fn changelog_outputs(
         &self,
         records: Vec<ChangelogRecord>,
@@ -233,8 +232,8 @@ impl Task {
             .filter_map(move |r| changelog_output(r, specs, application_id, partition))
     }
 
-    /// The records that claim the task's changelogs, one a store; none once it has claimed them. They must be
-    /// acknowledged before the first commit begins.
+    /// Returns one claim record per store, or none if already claimed. They must be acknowledged
+    /// before the first commit.
     pub(crate) fn claims(&self) -> Vec<ChangelogRecord> {
         let stores = if self.claimed { 0 } else { self.changelogs.len() };
         let next = self.progress.commit + 1;
@@ -243,15 +242,16 @@ impl Task {
             .collect()
     }
 
-    /// What is written to a store's changelog from now on is written under this leader epoch. The changelog ends at `end`: if it has lost
-    /// records that the state includes, the epoch of those stays, which shows it.
+    /// Sets the leader epoch for future writes to a changelog. If `end` is behind the state, keeps
+    /// the old epoch as evidence of the truncation.
     pub(crate) fn note_changelog_epoch(&mut self, store: usize, end: i64, epoch: i32) {
         if let Some(changelog) = self.changelogs.get_mut(store).filter(|log| log.next <= end) {
             changelog.epoch = epoch;
         }
     }
 
-    /// Where the claims were written. Fails when somebody else has written since the changelogs were read.
+    /// Records the claims' offsets. Fails if another worker has written since the changelogs were
+    /// read.
     pub(crate) fn claimed(&mut self, offsets: &[i64]) -> Result<(), FinishError> {
         for (store, offset) in offsets.iter().enumerate() {
             self.check_written(store, *offset)?;
@@ -264,7 +264,7 @@ impl Task {
         Ok(())
     }
 
-    /// Whether what was written at `offset` is right behind all that the task knows of the store's changelog.
+    /// Checks that a write landed at the changelog's expected next offset.
     pub(super) fn check_written(&mut self, store: usize, offset: i64) -> Result<(), FinishError> {
         let Some(&Changelog { next, ends_with_marker, .. }) = self.changelogs.get(store) else {
             return Ok(());
@@ -279,8 +279,8 @@ impl Task {
         Err(FinishError::NotAlone { store: names.get(store).cloned().unwrap_or_default() })
     }
 
-    /// The changelog has lost records that the local state includes. Soon it may have more than there were, so the metadata says that
-    /// the state is ahead of it, whatever it has.
+    /// Marks the local state as ahead of its truncated changelog, even if that grows past its old
+    /// end.
     fn note_lost(&mut self, store: usize) -> Result<(), StoreError> {
         self.stores.roll_back();
         let mut metas = Vec::with_capacity(self.changelogs.len());
@@ -295,9 +295,10 @@ impl Task {
         self.stores.commit(metas)
     }
 
-    /// Records the layout of each store for the next commit, or stops the task if a store has rows of another one.
+    /// Records the layout of each store for the next commit, or stops the task if a store has rows
+    /// of another one.
     pub(super) fn check_layouts(&mut self) -> Result<(), StoreError> {
-        // Nothing is known of rows that no commit of ours has written.
+        // The layout of rows written by other software is unknown.
         let is_known = !self.progress.positions.is_empty();
         for (store, name) in self.stores.names().into_iter().enumerate() {
             let definition = self.stores.definition(store).ok();

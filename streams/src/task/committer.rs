@@ -1,15 +1,17 @@
-//! The steps of a worker's commit, without I/O: whoever drives a [`Committer`] carries out each [`Step`] before asking for the next.
+//! The commit state machine. It does no I/O: the caller of a [`Committer`] executes each [`Step`]
+//! before requesting the next.
 //!
-//! Without transactions: results → changelogs → local stores → the group's offsets. With them: results → changelogs → the group's
-//! offsets → the end of the transaction → local stores. Either way a local store never includes what its changelog may lack, so a
-//! crash at any step leaves a store that only has to catch up. After any failure the tasks must be abandoned.
+//! Without transactions: results → changelogs → local stores → the group's offsets. With them:
+//! results → changelogs → the group's offsets → the end of the transaction → local stores. Either
+//! way a local store never includes what its changelog may lack, so a crash at any step leaves a
+//! store that only has to catch up. After any failure the tasks must be abandoned.
 
 use super::{Commit, FinishError, Output, Task};
 use crate::topology::{Guarantee, TaskId};
 use protocol::Str;
 use std::collections::BTreeMap;
 
-/// What has to be done next.
+/// The next action of a commit.
 #[derive(Debug)]
 #[cfg_attr(not(feature = "simulation"), allow(unreachable_pub))]
 pub enum Step {
@@ -19,10 +21,11 @@ pub enum Step {
     WriteClaims(Vec<Output>),
     /// Write these records, in the transaction if there is one, and return their offsets.
     WriteChangelogs(Vec<Output>),
-    /// Add the input offsets to the transaction, which the group refuses to a worker that has lost its partitions. If it takes them, the
-    /// changelog records are written already, and the next owner's restoration waits for the end of their transaction.
+    /// Add the input offsets to the transaction. The group rejects this if the worker has lost its
+    /// partitions. Otherwise the changelog records are already written, so the next owner's
+    /// restoration waits for the transaction to end.
     SendOffsets,
-    /// Commit the transaction. If the outcome is not known, the next restoration finds it out.
+    /// Commit the transaction. The next restoration resolves an unknown outcome.
     CommitTransaction,
     /// Commit the input offsets to the group.
     CommitOffsets,
@@ -42,13 +45,13 @@ enum Stage {
 
 type Tasks = BTreeMap<TaskId, Task>;
 
-/// One commit of all tasks that have done anything. Nothing may be processed until it is done.
+/// A commit of all dirty tasks. Nothing may be processed until it is done.
 #[derive(Debug)]
 pub(crate) struct Committer {
     guarantee: Guarantee,
     application_id: Str,
     stage: Stage,
-    /// One for each of those tasks, in their order.
+    /// One per dirty task, in order.
     commits: Vec<Commit>,
 }
 
@@ -61,7 +64,8 @@ impl Committer {
         Committer { guarantee, application_id, stage: Stage::New, commits: Vec::new() }
     }
 
-    /// `offsets` say where the records of the last step were written. `None` when the commit is done.
+    /// Returns the next step, or `None` when done. `offsets` are those of the previous step's
+    /// records.
     pub(crate) fn next(
         &mut self,
         tasks: &mut Tasks,

@@ -1,8 +1,8 @@
-//! A local state that reaches beyond the end of a changelog, which has lost its last records, or all of them.
+//! Handles local state that is ahead of a truncated changelog.
 //!
-//! Either another worker has gone on since, and the changelogs are later than the local state; or the local state is the
-//! latest that there is, and is written to the changelogs again. So everything that is left of them is read first, without
-//! applying it.
+//! Either another worker has made progress and the changelogs are newer, or the local state is the
+//! newest and must be rewritten to them. To decide, the changelogs are first read without being
+//! applied.
 
 use super::checkpoint::Loading;
 use super::restore::{Ready, Restoring};
@@ -14,15 +14,15 @@ use crate::store::meta::Progress;
 use bytes::Bytes;
 use std::collections::BTreeSet;
 
-/// What becomes of the local state.
+/// Relation of the local state to the changelogs.
 #[derive(Debug, Default)]
 pub(super) enum Local {
-    /// What is read from the changelogs is applied on top of it.
+    /// Changelog records are applied on top of the local state.
     #[default]
     Followed,
-    /// Nothing is applied until it is known which of them is later.
+    /// Nothing is applied until it is known which is newer.
     Compared(Comparison),
-    /// It is later than the changelogs, which have these keys besides.
+    /// The local state is newer. The changelogs have these additional keys.
     Later(BTreeSet<(usize, Bytes)>),
 }
 
@@ -35,8 +35,8 @@ pub(super) struct Comparison {
 }
 
 impl Restoring {
-    /// The local state reaches beyond the ends of the changelogs of these stores: all changelogs of the task are to be read from
-    /// the beginning. A state at a checkpoint cannot stand in for them, and is forgotten.
+    /// Starts a comparison because the `short` stores are ahead of their changelogs. All changelogs
+    /// must be read from the beginning. Checkpointed state cannot replace them and is discarded.
     pub(crate) fn compare(&mut self, short: Vec<usize>) -> Result<(), StoreError> {
         tracing::warn!(task = %self.id, "a changelog ends before the local state");
         if self.is_partial {
@@ -47,12 +47,12 @@ impl Restoring {
         Ok(())
     }
 
-    /// Whether what is read from the changelogs is applied to the local state.
+    /// Returns whether changelog records are applied to the local state.
     pub(crate) fn follows_changelogs(&self) -> bool {
         matches!(self.mode, Local::Followed)
     }
 
-    /// Forgets the local state: all changelogs are to be read from the beginning.
+    /// Discards the local state, so that all changelogs are read from the beginning.
     pub(crate) fn clear_local(&mut self) -> Result<(), StoreError> {
         self.stores.engine().clear()?;
         (self.local, self.local_written_ms, self.is_partial) = (None, None, false);
@@ -69,7 +69,7 @@ impl Restoring {
         self.has_moved = false;
     }
 
-    /// Remembers the keys that the local state lacks, if it is compared; otherwise false.
+    /// Records keys missing from the local state. Returns `false` if no comparison is in progress.
     pub(super) fn has_compared(
         &mut self,
         rows: impl IntoIterator<Item = (usize, Bytes)>,
@@ -83,8 +83,8 @@ impl Restoring {
         Ok(true)
     }
 
-    /// All changelogs were read to their ends. True when they are later than the local state: that one is forgotten, and they
-    /// are to be read once more.
+    /// Concludes the comparison. Returns `true` if the changelogs are newer, in which case the
+    /// local state is discarded and they must be reread.
     pub(crate) fn must_read_again(&mut self) -> Result<bool, StoreError> {
         let Local::Compared(Comparison { short, .. }) = &self.mode else { return Ok(false) };
         let local_commit = self.local.as_ref().map_or(0, |local| local.commit);
@@ -102,7 +102,7 @@ impl Restoring {
         let rows = read.rows.into_iter().map(|(store, (key, _, _)): (usize, Row)| (store, key));
         self.has_compared(rows.chain(read.stale).chain(unfinished))?;
         let mode = std::mem::take(&mut self.mode);
-        // The parts of a state that was not written to its end include no input.
+        // An incomplete state rewrite has no input positions.
         let is_later = |read: Progress| read.commit > local_commit && !read.positions.is_empty();
         if all_have_later && read.progress.is_some_and(is_later) {
             tracing::warn!(task = %self.id, "its changelogs are later than the local state, which is rebuilt from them");
@@ -118,8 +118,8 @@ impl Restoring {
         Ok(false)
     }
 
-    /// A key of each store that has any: the last commit of a state that is written again says what it includes, and needs rows for
-    /// that.
+    /// Returns one key per non-empty store. The final commit of a rewrite needs rows to carry its
+    /// progress.
     pub(super) fn first_keys(&mut self) -> Result<Vec<(usize, Bytes)>, StoreError> {
         let mut keys = Vec::new();
         for store in 0..self.changelogs.len() {
@@ -128,7 +128,7 @@ impl Restoring {
         Ok(keys)
     }
 
-    /// The task, whose whole state is to be written to its changelogs.
+    /// Returns the task, with its whole state due to be rewritten to the changelogs.
     pub(super) fn finish_later(
         mut self,
         mut keys: BTreeSet<(usize, Bytes)>,

@@ -1,4 +1,4 @@
-//! What running a record or a timer through a graph leads to.
+//! Effects of running a record or timer through a graph.
 
 use super::cache::Cache;
 use super::process::Descent;
@@ -21,8 +21,8 @@ pub(super) struct Effects<'a> {
     pub origin: &'a Origin,
     pub input: Option<&'a Input>,
     pub cache: &'a mut Cache,
-    /// What is written where the value comes out as it came in, so that neither the digits of its decimals nor the order
-    /// of its fields change.
+    /// Original text, written for an unchanged value to preserve its decimal digits and field
+    /// order.
     pub json: Option<&'a JsonText>,
     pub stores: &'a mut TaskStores,
     pub timers: &'a mut Timers,
@@ -31,7 +31,7 @@ pub(super) struct Effects<'a> {
     pub descent: Option<Descent>,
     pub failures: &'a mut Vec<StepFailure>,
     pub dropped: &'a mut u64,
-    /// Once it is exceeded, no further step gets the record.
+    /// Result budget. Once it is exceeded, no further step receives the record.
     pub room: Room,
 }
 
@@ -39,7 +39,7 @@ pub(super) struct Effects<'a> {
 #[derive(Clone, Debug)]
 pub(super) struct TopicFormat {
     pub topic: Str,
-    /// It is a repartition topic.
+    /// Whether this is a repartition topic.
     pub internal: bool,
     pub key: Format,
     pub value: Format,
@@ -76,7 +76,7 @@ impl Effects<'_> {
         };
         let bytes = |part: &Option<Bytes>| part.as_ref().map_or(0, Bytes::len);
         if let Err(message) = self.room.take(bytes(&key) + bytes(&value)) {
-            // State must not be committed with a part of the results that follow from it.
+            // State must not be committed with only some of its results.
             let stops_app = !self.stores.specs().is_empty();
             return self
                 .failures
@@ -88,7 +88,7 @@ impl Effects<'_> {
         self.out.push(Output { topic, partition, timestamp_ms, key, value, headers });
     }
 
-    /// A record for a repartition topic gets the next number of the descent, if there is one.
+    /// Gives a repartition record the next origin index, if origins are tracked.
     fn headers(&mut self, sink: &TopicFormat, record: &Record) -> Vec<(Str, Option<Bytes>)> {
         if !sink.internal {
             return record.headers.to_vec();
@@ -99,7 +99,7 @@ impl Effects<'_> {
             (Str::from_static(ORIGIN_HEADER), Some(header))
         });
         let mut headers = Vec::with_capacity(record.headers.len() + usize::from(origin.is_some()));
-        // A record of a user's topic may have come with an origin.
+        // A record from a user topic may already have an origin header.
         headers.extend(record.headers.iter().filter(|(name, _)| *name != ORIGIN_HEADER).cloned());
         headers.extend(origin);
         headers

@@ -1,4 +1,4 @@
-//! A subtopology as one task runs it: its nodes with processors of their own.
+//! A task's instance of a subtopology, with a processor per node.
 
 mod flow;
 
@@ -22,9 +22,9 @@ struct Unit {
     kind: Kind,
     children: Box<[usize]>,
     child_names: Box<[Str]>,
-    /// As indexes into the task's stores.
+    /// Indexes into the task's stores.
     stores: Box<[usize]>,
-    /// Whether what it is given waits in the task's cache.
+    /// Whether the node's input passes through the task's cache.
     is_cached: bool,
     /// Kept between records, so that forwarding allocates nothing.
     buffer: Vec<Forwarded>,
@@ -41,7 +41,7 @@ pub(super) struct Graph {
 }
 
 impl Drop for Graph {
-    /// Closes the processors, parents first. After a panic it does not: a second one would abort the process.
+    /// Closes the processors, parents first. Skipped during a panic, as a second one would abort.
     fn drop(&mut self) {
         if !self.is_open || std::thread::panicking() {
             return;
@@ -145,7 +145,7 @@ impl Graph {
         self.units.get(unit).map(|u| u.name.clone()).unwrap_or_default()
     }
 
-    /// Initialises every processor, children first: what one forwards meets processors that are ready.
+    /// Initializes processors children first, so that forwarded records reach initialized ones.
     pub(super) fn init(&mut self, effects: &mut Effects<'_>) -> Result<(), StoreError> {
         self.is_open = true;
         let mut units = (0..self.units.len()).rev();

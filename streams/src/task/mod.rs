@@ -1,13 +1,14 @@
-//! Tasks: one subtopology for one partition number, without any I/O but its state store's.
+//! Tasks. Each runs one subtopology for one partition, with no I/O except to its state store.
 //!
-//! A [`Task`] is given input records and gives records to send. After a crash it resumes from the positions that its *state*
-//! includes, whatever the group says, so that no input is counted twice.
+//! A [`Task`] turns input records into output records. After a crash, it resumes from the positions
+//! in its *state* rather than the group's offsets, so no input is counted twice.
 //!
 //! * `queues`: selects the next input record; `origin`: identifies duplicates.
 //! * `source`, `process`, `graph`, `effects`, `room`, `timers`, `cache`: record processing.
-//! * `stores`, `uncommitted`, `scan`, `variables`: the state between two commits; `recent`: committed rows in memory; `parsed`: values of rows.
+//! * `stores`, `uncommitted`, `scan`, `variables`: the state between two commits; `recent`:
+//!   committed rows in memory; `parsed`: values of rows.
 //! * `committer`: the steps of a worker's commit; `commit`: one task's part in them.
-//! * `restore`, `checkpoint`, `compare`, `rewrite`: a task before it is ready, and a standby task.
+//! * `restore`, `checkpoint`, `compare`, `rewrite`: restoring and standby tasks.
 
 mod cache;
 mod change;
@@ -61,10 +62,10 @@ use protocol::{Str, Uuid};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// For what is looked up for each record.
+/// A fast map for per-record lookups.
 type HashMap<K, V> = std::collections::HashMap<K, V, foldhash::fast::RandomState>;
 
-/// State that may wait for a commit; above it the task asks for one.
+/// Size of uncommitted state at which a task requests a commit.
 const MAX_DIRTY_BYTES: usize = 16 * 1024 * 1024;
 
 /// A task that is ready to process.
@@ -81,7 +82,7 @@ pub struct Task {
     changelogs: Vec<Changelog>,
     /// Whether the latest claims are the task's.
     claimed: bool,
-    /// The unfinished commit that the next one takes back.
+    /// The unfinished commit that the next one rolls back.
     compensates: Option<CommitId>,
     moved: bool,
     /// Leader epoch of the input that is processed now.
@@ -90,16 +91,15 @@ pub struct Task {
     handlers: ErrorHandlers,
     /// Skipped records that were logged since the last commit.
     skips_logged: usize,
-    /// The first failure whose handler says to stop.
+    /// The first failure whose handler requested a stop.
     stopped_by: Option<Failure>,
     max_result_bytes: usize,
-    /// `None` where the wall clock is not the real one.
+    /// `None` if the wall clock is simulated.
     max_timestamp_ahead_ms: Option<i64>,
     unfinished: Option<process::Unfinished>,
     cache: cache::Cache,
 }
 
-/// What a task is made of.
 #[derive(Debug)]
 pub(crate) struct TaskParts<'a> {
     pub id: TaskId,
@@ -108,11 +108,10 @@ pub(crate) struct TaskParts<'a> {
     /// Ids of all input and changelog topics.
     pub topic_ids: Arc<BTreeMap<Str, Uuid>>,
     pub engine: Box<dyn StateStore>,
-    /// Random.
+    /// Random id of this task instance.
     pub incarnation: u64,
 }
 
-/// Specifications of the stores of a subtopology.
 pub(crate) fn store_specs(topology: &Topology, subtopology: usize) -> Vec<StoreSpec> {
     topology
         .subtopologies
@@ -135,9 +134,9 @@ impl Task {
         !self.changelogs.is_empty()
     }
 
-    /// Whether the task makes the same output again when it is given the same input after a crash. Several inputs may come in another
-    /// order, a global table has other rows, the wall clock shows another time, a partitioner may choose otherwise,
-    /// timers are as `init` sets them, and without a store stream time begins again.
+    /// Returns whether reprocessing the same input after a crash produces the same output. This is
+    /// not so with several inputs, global tables, wall-clock timers, custom partitioners, timers
+    /// changed after `init`, or stream-time timers without a store.
     pub(crate) fn is_repeatable(&self) -> bool {
         self.graph.has_one_source()
             && !self.graph.has_own_repartitioner
@@ -154,12 +153,12 @@ impl Task {
             part.filter(|part| topology.reads_global_table(part)).map(|_| globals.clone());
     }
 
-    /// How many bytes of committed rows it keeps in memory.
+    /// Sets the size of the committed row cache.
     pub(crate) fn set_recent_max_bytes(&mut self, bytes: usize) {
         self.stores.set_recent_max_bytes(bytes);
     }
 
-    /// Whether a commit should not wait for its time.
+    /// Returns whether the task needs an early commit.
     pub fn wants_commit(&self) -> bool {
         self.stores.dirty_bytes() > MAX_DIRTY_BYTES
     }
@@ -182,7 +181,7 @@ impl Task {
         )
     }
 
-    /// Gives up what was processed since the last commit, when the task is lost or its output failed.
+    /// Discards uncommitted work after the task is lost or its output fails.
     pub(crate) fn abandon(mut self) {
         self.stores.roll_back();
     }

@@ -1,13 +1,14 @@
-//! Origins: what a record in a repartition topic descends from.
+//! Origin tracking, which deduplicates records in repartition topics.
 //!
-//! Every record in a repartition topic carries the input record it was made of and its number among what was made of
-//! it, in the header [`ORIGIN_HEADER`]. A task makes the same records of the same input every time (its steps are
-//! functions of the record and of the state, and the state is put back to where the input is read from), and a
-//! partition keeps their order; so whoever reads them may leave out what is not newer than the last one it saw of that
-//! origin. Records that were sent twice, because the sender crashed before its commit, count once. Records that the origin
-//! partition has in place of lost ones, at the same offsets, are newer by their leader epoch.
+//! Each repartition record carries its source record and its index among that record's results in
+//! [`ORIGIN_HEADER`]. A task's output is deterministic, because its steps depend only on the record
+//! and on state that is restored along with the input position. Partitions preserve order, so a
+//! reader can skip any record that is not newer than the last one from the same origin. Records
+//! resent after a crash thus count once. Records that reuse offsets after truncation are newer by
+//! leader epoch.
 //!
-//! A task that may make other records the second time (`Task::is_repeatable`) writes no origins, and nothing of it is left out.
+//! A non-repeatable task (`Task::is_repeatable`) writes no origins, so its output is not
+//! deduplicated.
 
 use crate::store::epochs::UNKNOWN;
 use crate::store::meta::{OriginOffset, OriginPartition};
@@ -18,14 +19,14 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 /// Name of the header in repartition topics.
 pub const ORIGIN_HEADER: &str = "vltava.origin";
 
-/// The part of a topic's id that origins are told apart by.
+/// Returns the part of a topic id that identifies an origin.
 pub(crate) fn topic_hash(id: Uuid) -> u64 {
     let [a, b, c, d, e, f, g, h, ..] = id.0;
     u64::from_be_bytes([a, b, c, d, e, f, g, h])
 }
 
-/// What a task with several repartition topics knows `origin` by in one of them: only within one topic do its descendants keep their
-/// order. A task with one repartition topic knows it as it is, as in the state of release 0.1.
+/// Scopes `origin` to `topic` for a task with several repartition topics, since order holds only
+/// within a topic. A task with one uses the origin unchanged, as release 0.1 did.
 pub(crate) fn through(origin: OriginPartition, topic: &str) -> OriginPartition {
     OriginPartition { topic: xxh3_64_with_seed(topic.as_bytes(), origin.topic), ..origin }
 }
@@ -36,7 +37,7 @@ pub(crate) fn encode(origin: OriginPartition, at: OriginOffset) -> Bytes {
     out.put_i32(origin.partition);
     out.put_i64(at.offset);
     out.put_u32(at.index);
-    // Release 0.1 leaves it unread.
+    // Release 0.1 ignores this field.
     out.put_i32(at.epoch);
     out.freeze()
 }

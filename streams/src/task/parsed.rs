@@ -1,19 +1,18 @@
-//! The values of JSON rows that a task has read lately, so that it need not parse a row for each record, nor write one that has stayed
-//! as it was.
+//! Cache of parsed JSON rows, which avoids reparsing them and reserializing unchanged ones.
 
 use crate::{Format, FormatError, Serde, Value};
 use bytes::Bytes;
 use std::hash::BuildHasher;
 
-/// A row has one place, which its store and key decide. It replaces the row that is there.
+/// Slots in the cache, which is direct-mapped by store and key.
 const PLACES: usize = 256;
 /// A value takes several times the memory of its text.
 const MAX_TEXT_BYTES: usize = 1024;
 
-/// A store, as an index into the task's, and a key in it.
+/// A task store index and a key.
 type RowId<'a> = (usize, &'a [u8]);
 
-/// Texts with their values. It is never outdated, since a value is returned only for the text that it was read from.
+/// JSON texts and their values. Never stale, since a hit requires identical text.
 #[derive(Debug, Default)]
 pub(super) struct Parsed(Vec<Option<(Bytes, Value)>>);
 
@@ -22,7 +21,7 @@ fn place(row: RowId<'_>) -> usize {
 }
 
 impl Parsed {
-    /// What `format` reads of `text`.
+    /// Deserializes `text` with `format`, using the cache.
     pub(super) fn read(
         &mut self,
         format: &Format,
@@ -42,7 +41,8 @@ impl Parsed {
         Ok(value)
     }
 
-    /// The text of `value`, if that is the very list or map which was read of this row.
+    /// Returns the cached text if `value` is the same list or map instance that was read from this
+    /// row.
     pub(super) fn text_of(&self, format: &Format, row: RowId<'_>, value: &Value) -> Option<Bytes> {
         if format.serde() != Serde::Json {
             return None;
@@ -52,7 +52,7 @@ impl Parsed {
     }
 }
 
-/// A double may be written with other digits than it was read from, and no result may depend on which rows are remembered.
+/// Doubles may not round-trip textually, and results must not depend on cache contents.
 fn has_double(value: &Value) -> bool {
     match value {
         Value::Double(_) => true,
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_value_that_was_read_has_its_text_and_only_without_doubles() {
+    fn reuses_text_only_for_same_value_without_doubles() {
         let (mut parsed, json) = (Parsed::default(), Serde::Json.into());
         let value = read(&mut parsed, "[1]");
         assert_eq!(parsed.text_of(&json, ROW, &value).unwrap(), "[1]");

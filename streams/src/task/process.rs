@@ -1,12 +1,13 @@
-//! How a task takes input records and the wall clock.
+//! Processing of input records and wall-clock updates.
 //!
-//! One run of a task's graph, for a record or a timer: its results become records to send, and its failures go to their handlers.
+//! One run of a task's graph, for a record or a timer: its results become records to send, and its
+//! failures go to their handlers.
 //!
-//! The error handlers: what becomes of a record that fails.
+//! Error handling for failed records.
 //!
-//! Sinks whose partitions a function of the user's chooses.
+//! Sinks with custom partitioners.
 //!
-//! How far a task has read its inputs, and which records it has seen before.
+//! Input positions and deduplication.
 
 use std::collections::BTreeMap;
 
@@ -23,9 +24,9 @@ use crate::store::meta::{OriginOffset, OriginPartition, Position};
 use crate::topology::{ErrorHandler, OwnPartitioner};
 
 pub(super) const NO_INPUT: Cause<'static> = Cause { input: None, json: None, descent: None };
-/// Failures that are logged between two commits; all are counted.
+/// Maximum failures logged between commits. All failures are counted.
 pub(crate) const MAX_LOGGED: usize = 10;
-/// Longest reason, in characters: it may quote the record, which may be of any size.
+/// Maximum length of a reason in characters, since it may quote a large record.
 const MAX_REASON: usize = 1_000;
 
 fn call_timers(
@@ -41,20 +42,20 @@ fn call_timers(
     Ok(())
 }
 
-/// The input record that results descend from, and the number of the next one.
+/// The results' source record and the index of the next result.
 pub(super) type Descent = (OriginPartition, OriginOffset);
 
-/// What a graph is run for.
+/// The trigger of a graph run.
 #[derive(Clone, Copy)]
 pub(super) struct Cause<'a> {
-    /// `None` for the wall clock.
+    /// `None` for a wall-clock timer.
     pub input: Option<&'a Input>,
     pub json: Option<&'a JsonText>,
     /// `None` in a task that is not repeatable.
     pub descent: Option<Descent>,
 }
 
-/// A record of which a step has more results to forward.
+/// A record with more results pending.
 #[derive(Debug)]
 pub(super) struct Unfinished {
     input: Input,
@@ -71,7 +72,6 @@ pub(super) fn origin_of(input: Option<&Input>) -> Origin {
 }
 
 impl Failure {
-    /// Keeps the first characters of the reason.
     pub(crate) fn shorten(&mut self) {
         if let Some((end, _)) = self.message.char_indices().nth(MAX_REASON) {
             self.message.truncate(end);
@@ -79,7 +79,7 @@ impl Failure {
         }
     }
 
-    /// Logs a record that is skipped, unless `logged` says that enough were.
+    /// Logs a skipped record, unless `logged` has reached the limit.
     pub(crate) fn skip(mut self, logged: &mut usize) {
         if *logged < MAX_LOGGED {
             *logged += 1;
@@ -113,7 +113,7 @@ impl Effects<'_> {
     }
 }
 
-/// Each partition once, in ascending order.
+/// Returns the chosen partitions, sorted and deduplicated.
 fn choose(own: &OwnPartitioner, topic: &Str, record: &Record) -> Result<Option<Vec<i32>>, String> {
     let count = own.partitions;
     let chosen = (own.choose)(record, count).map_err(|error| error.to_string())?;
@@ -129,8 +129,8 @@ fn choose(own: &OwnPartitioner, topic: &Str, record: &Record) -> Result<Option<V
 }
 
 impl Task {
-    /// Processes one record, and then calls the timers that stream time has reached. Records to send are appended to `out`, failures
-    /// for the dead-letter topic to `failures`; a record that the state includes already is left out.
+    /// Processes one record, then fires due stream-time timers. Appends output to `out` and dead
+    /// letters to `failures`. Skips a record that the state already includes.
     pub fn process(
         &mut self,
         input: &Input,
@@ -180,7 +180,7 @@ impl Task {
         })
     }
 
-    /// Sets the task's wall clock, and calls the timers that it has reached.
+    /// Sets the task's wall clock and fires due timers.
     pub fn advance_wall_clock(
         &mut self,
         now_ms: i64,
@@ -218,12 +218,12 @@ impl Task {
         if self.exceeded_limit_ms(timestamp_ms).is_some() { -1 } else { timestamp_ms }
     }
 
-    /// In a worker, whose wall clock is the real one: see [`crate::Topology::with_max_timestamp_ahead_ms`].
+    /// Enables [`crate::Topology::with_max_timestamp_ahead_ms`]. Requires a real wall clock.
     pub(crate) fn limit_timestamps(&mut self, max_ahead_ms: i64) {
         self.max_timestamp_ahead_ms = Some(max_ahead_ms);
     }
 
-    /// The limit by which a timestamp may be ahead of the wall clock, if this one is further.
+    /// Returns the limit if `timestamp_ms` is too far ahead of the wall clock.
     fn exceeded_limit_ms(&self, timestamp_ms: i64) -> Option<i64> {
         let ahead_ms = timestamp_ms.saturating_sub(self.timers.wall_clock_ms);
         self.max_timestamp_ahead_ms.filter(|max_ms| self.stores.go_by_time && ahead_ms > *max_ms)
@@ -263,24 +263,26 @@ impl Task {
         self.graph.has_cached_units()
     }
 
-    /// Whoever turns the cache on has to call [`Task::flush_cache`] before each commit.
+    /// Sets the cache size. If enabled, the caller must call [`Task::flush_cache`] before each
+    /// commit.
     pub(crate) fn set_cache(&mut self, max_bytes: usize) {
         self.cache.set_max_bytes(max_bytes);
     }
 
-    /// Adds the task's share of what its worker has read to the size of its cache.
+    /// Charges the task's share of polled bytes to its cache.
     pub(crate) fn count_input(&mut self, bytes: usize) {
         self.cache.count_input(bytes);
     }
 
-    /// Makes all updates that the cache holds the task's next results, and returns whether there are any. They may lead to updates of
-    /// further tables, which the cache holds again.
+    /// Releases all cached updates as pending results, and returns whether there were any. They may
+    /// cause downstream updates that are cached again.
     pub(crate) fn flush_cache(&mut self) -> bool {
         self.cache.flush();
         self.has_more_results()
     }
 
-    /// Appends the next piece of the results that wait, and returns the record that has caused it; `None` when there is no more.
+    /// Appends the next chunk of pending results and returns its input, or `None` if there are no
+    /// more.
     pub(crate) fn next_results(
         &mut self,
         out: &mut Vec<Output>,
@@ -335,7 +337,8 @@ impl Task {
         Ok(())
     }
 
-    /// The failure whose handler says to stop. Nothing that the task has done since its last commit may be committed then.
+    /// Returns the failure that stopped the task, if any. Its pending work must then not be
+    /// committed.
     pub(crate) fn stopped_by(&self) -> Option<&Failure> {
         self.stopped_by.as_ref()
     }
@@ -380,7 +383,7 @@ impl Task {
         }
     }
 
-    /// Gives partitioners the numbers of partitions of their topics. Until then each topic has one.
+    /// Sets the partition counts passed to partitioners. The default is 1.
     pub(crate) fn set_output_partitions(&mut self, partitions: &BTreeMap<Str, i32>) {
         for TopicFormat { topic, own_partitioner, .. } in self.graph.sinks_mut() {
             if let Some((own, count)) = own_partitioner.as_mut().zip(partitions.get(&*topic)) {
@@ -389,7 +392,8 @@ impl Task {
         }
     }
 
-    /// Where to read `partition` of `topic` from: `None` when the state says nothing, and the group's offset counts.
+    /// Returns the offset to resume from, or `None` if the state has none and the group's offset
+    /// applies.
     pub fn position(&self, topic: &Str, partition: i32) -> Option<i64> {
         let position = self.progress.positions.get(&(topic.clone(), partition))?;
         (self.topic_ids.get(topic) == Some(&position.topic_id)).then_some(position.next)
@@ -401,13 +405,12 @@ impl Task {
         position.map_or(UNKNOWN, |position| position.epoch)
     }
 
-    /// What is processed from now on was written under this leader epoch.
+    /// Sets the leader epoch of subsequent input.
     pub(crate) fn set_leader_epoch(&mut self, epoch: Option<i32>) {
         self.leader_epoch = epoch.unwrap_or(UNKNOWN);
     }
 
-    /// Whether the state knows `partition` of an earlier topic called `topic`, which was deleted since: nothing of the
-    /// present one is included.
+    /// Returns whether the state's position refers to a deleted topic with the same name.
     pub(crate) fn was_replaced(&self, topic: &Str, partition: i32) -> bool {
         self.progress
             .positions
@@ -415,8 +418,8 @@ impl Task {
             .is_some_and(|position| self.topic_ids.get(topic) != Some(&position.topic_id))
     }
 
-    /// The next input offsets, of every partition that a record was read of. Offsets of a topic that was deleted since say
-    /// nothing about the one that has its name now, nor does the state about a topic that the task does not read any more.
+    /// Returns the next offset of each partition read. Omits recreated topics and topics that the
+    /// task no longer reads.
     pub fn positions(&self) -> impl Iterator<Item = (&Str, i32, i64)> {
         let known = self.progress.positions.iter();
         known
@@ -425,7 +428,7 @@ impl Task {
             .map(|((topic, partition), position)| (topic, *partition, position.next))
     }
 
-    /// Takes note of the input position; false when the record was taken before.
+    /// Advances the input position. Returns `false` for a duplicate.
     pub(super) fn advance(&mut self, input: &Input, topic_id: Uuid) -> bool {
         let position = Position { topic_id, next: input.offset + 1, epoch: self.leader_epoch };
         match self.progress.positions.get_mut(&(input.topic.clone(), input.partition)) {

@@ -1,13 +1,14 @@
-//! The input records of a task that wait to be processed: one queue for each partition, and the lowest timestamp goes first.
+//! A task's input queues, one per partition. The lowest timestamp is processed first.
 //!
-//! While a queue is empty the task may have to wait for it (`max.task.idle.ms`, KIP-695). Only partitions with full queues are paused,
-//! so the one that is waited for is always fetched. No I/O, and time is a parameter.
+//! While a queue is empty the task may have to wait for it (`max.task.idle.ms`, KIP-695). Only
+//! partitions with full queues are paused, so the one that is waited for is always fetched. No I/O,
+//! and time is a parameter.
 
 use super::Input;
 use protocol::TopicPartition;
 use std::collections::VecDeque;
 
-/// A partition is paused above so many queued bytes, and resumed below half of them. One poll may come on top.
+/// A partition is paused above this size and resumed below half of it. One poll may overshoot it.
 const MAX_QUEUED_BYTES: usize = 4 * 1024 * 1024;
 
 #[derive(Debug)]
@@ -23,9 +24,9 @@ struct Queue {
     records: VecDeque<Queued>,
     bytes: usize,
     is_paused: bool,
-    /// Offsets that the brokers have behind the queue, if that is known.
+    /// Number of unfetched offsets, if known.
     lag: Option<i64>,
-    /// Since when it is empty and without lag.
+    /// When the queue became empty with zero lag.
     idle_since_ms: Option<i64>,
 }
 
@@ -51,7 +52,7 @@ pub(crate) struct InputQueues {
 }
 
 impl InputQueues {
-    /// Of records with the same timestamp, that of the earlier partition goes first.
+    /// Timestamp ties are broken by the order of `partitions`.
     pub(crate) fn new(partitions: Vec<TopicPartition>, max_idle_ms: i64) -> InputQueues {
         let queue = |partition| Queue {
             partition,
@@ -82,7 +83,7 @@ impl InputQueues {
         queue.records.front().map(|queued| queued.input.offset)
     }
 
-    /// Adds records of one partition. `timestamp_of` is called only where there are several.
+    /// Enqueues records of one partition. Calls `timestamp_of` only if the task has several inputs.
     pub(crate) fn extend(
         &mut self,
         partition: &TopicPartition,
@@ -105,14 +106,15 @@ impl InputQueues {
         }
     }
 
-    /// Takes what the consumer knows after a poll whose records were added.
+    /// Updates the lags from the consumer, after a poll's records are enqueued.
     pub(crate) fn set_lags(&mut self, lag_of: impl Fn(&TopicPartition) -> Option<i64>) {
         if self.has_several() {
             self.queues.iter_mut().for_each(|queue| queue.lag = lag_of(&queue.partition));
         }
     }
 
-    /// The next record to process, with its leader epoch; `None` when there is none, or the task has to wait.
+    /// The next record to process, with its leader epoch; `None` when there is none, or the task
+    /// has to wait.
     pub(crate) fn next(&mut self, now_ms: i64) -> Option<(Input, Option<i32>)> {
         let (has_several, max_idle_ms) = (self.has_several(), self.max_idle_ms);
         if has_several && max_idle_ms >= 0 {

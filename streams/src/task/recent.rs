@@ -1,17 +1,17 @@
-//! Committed rows that a task has used lately, so that it need not ask the engine for them.
+//! Cache of recently used committed rows.
 
 use super::HashMap;
 use super::uncommitted::Change;
 use bytes::Bytes;
 
-/// What a row takes beside its key and its value.
+/// Per-row overhead, excluding the key and value.
 const ROW_BYTES: usize = 2 * size_of::<(Bytes, Change)>();
 
 /// The rows of each store. A key without a value is known to be absent.
 type Generation = Vec<HashMap<Bytes, Change>>;
 
-/// Rows are added to the young generation. When that has half of the bytes it becomes the old one, of which only those rows stay that
-/// are used again. No key is in both.
+/// A two-generation cache. New rows enter the young generation, which becomes the old one at half
+/// the size limit. Old rows survive only if they are used again. No key is in both.
 #[derive(Debug, Default)]
 pub(super) struct Recent {
     /// 0 turns it off.
@@ -22,7 +22,7 @@ pub(super) struct Recent {
 }
 
 impl Recent {
-    /// The row of `key`, which `read` is called for if it is not here.
+    /// Returns the row of `key`, calling `read` on a miss.
     pub(super) fn get<E>(
         &mut self,
         store: usize,
@@ -41,7 +41,7 @@ impl Recent {
         Ok(row)
     }
 
-    /// Takes a change that was committed. Only a row that was read is likely to be read again.
+    /// Applies a committed change. Only rows that were read are worth caching.
     pub(super) fn update(&mut self, store: usize, key: &[u8], change: &Change) {
         if let Some(rows) = self.old.get_mut(store) {
             rows.remove(key);
@@ -87,7 +87,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     #[test]
-    fn it_returns_what_the_engine_has_and_stays_within_its_bytes() {
+    fn matches_engine_and_respects_size_limit() {
         for max_bytes in [0, 1, 3_000, 1 << 20] {
             let (mut random, mut engine) = (fastrand::Rng::with_seed(1), BTreeMap::new());
             let (mut recent, mut reads) = (Recent { max_bytes, ..Recent::default() }, 0);

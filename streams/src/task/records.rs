@@ -1,4 +1,4 @@
-//! What a task is given, and what it gives.
+//! Task inputs and outputs.
 
 use bytes::Bytes;
 use protocol::Str;
@@ -18,7 +18,7 @@ pub struct Input {
 }
 
 impl Input {
-    /// Stands for the cause of what a timer on the wall clock does.
+    /// Placeholder input for wall-clock timers.
     pub(crate) fn none() -> Input {
         Input { partition: -1, offset: -1, timestamp_ms: -1, ..Input::default() }
     }
@@ -34,7 +34,7 @@ impl Input {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Output {
     pub topic: Str,
-    /// `None` lets the key decide, by murmur2 as in Kafka.
+    /// `None` partitions by the key's murmur2 hash, as in Kafka.
     pub partition: Option<i32>,
     pub timestamp_ms: i64,
     pub key: Option<Bytes>,
@@ -51,7 +51,7 @@ impl Output {
 /// A record that could not be processed, for the error handler.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Failure {
-    /// The step that could not.
+    /// The step that failed.
     pub step: Str,
     pub message: String,
     pub input: Input,
@@ -73,15 +73,15 @@ impl fmt::Display for Failure {
 /// Counts since the task began.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TaskCounters {
-    /// Input records taken.
+    /// Input records consumed.
     pub processed: u64,
-    /// Records sent on, changelogs not counted.
+    /// Records emitted, excluding changelogs.
     pub emitted: u64,
     /// Records that could not be processed.
     pub failed: u64,
-    /// Records left out for want of a key or value.
+    /// Records dropped because their key or value was missing.
     pub dropped: u64,
-    /// Records that had been taken before (sent twice after a crash).
+    /// Duplicate records, resent after a crash.
     pub duplicates: u64,
     pub commits: u64,
 }

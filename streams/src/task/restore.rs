@@ -1,4 +1,4 @@
-//! A task before it is ready: its state is brought up to the end of its changelogs.
+//! Restores a task's state from its changelogs.
 
 use super::checkpoint::{Found, Loading, read_metas};
 use super::compare::Local;
@@ -30,23 +30,23 @@ pub(crate) struct Restoring {
     pub(super) timers: Timers,
     /// The wall clock at the local state's last commit, if that is known.
     pub(super) local_written_ms: Option<i64>,
-    /// What the local state included when it was last whole.
+    /// Progress of the last complete local state.
     pub(super) local: Option<Progress>,
     pub(super) mode: Local,
     /// Each store's changelog, with the next offset to read.
     pub(super) changelogs: Vec<Changelog>,
     pub(super) readers: Vec<ChangelogReader>,
-    /// A changelog has lost records while it was read.
+    /// Whether a changelog was truncated during restoration.
     pub(super) is_cut: bool,
     pub(super) loading: Vec<Loading>,
     /// The local state is at a checkpoint.
     pub(super) is_partial: bool,
-    /// There is something for the next checkpoint.
+    /// Whether there are changes since the last checkpoint.
     pub(super) has_moved: bool,
 }
 
 impl Restoring {
-    /// Opens the local state. One whose stores do not agree, or that belongs to another changelog, is forgotten.
+    /// Opens the local state, discarding it if it is inconsistent or belongs to another changelog.
     pub(crate) fn open(parts: TaskParts<'_>) -> Result<Restoring, StoreError> {
         let TaskParts { id, topology, application_id, topic_ids, engine, incarnation } = parts;
         let specs = store_specs(topology, id.subtopology);
@@ -108,12 +108,12 @@ impl Restoring {
         self.stores.specs()
     }
 
-    /// Sets the wall clock that the task begins with, before the ends of its changelogs are asked for.
+    /// Sets the initial wall clock. Call before fetching the changelog end offsets.
     pub(crate) fn set_wall_clock(&mut self, now_ms: i64) {
         self.timers.wall_clock_ms = now_ms;
     }
 
-    /// The time since the local state's last commit. Release 0.1 has not written when that was.
+    /// Returns the time since the last local commit, or `None` for state from release 0.1.
     pub(crate) fn local_age_ms(&self, now_ms: i64) -> Option<u64> {
         u64::try_from(now_ms.saturating_sub(self.local_written_ms?)).ok()
     }
@@ -123,14 +123,15 @@ impl Restoring {
         self.changelogs.get(store).map_or(0, |changelog| changelog.next)
     }
 
-    /// The offset behind the last changelog record that the state may include, and that record's leader epoch, if it is known.
+    /// Returns the offset after the last changelog record that the state may include, and that
+    /// record's leader epoch if known.
     pub(crate) fn position(&self, store: usize) -> (i64, i32) {
         let both = self.changelogs.get(store).zip(self.loading.get(store));
         both.map_or((0, UNKNOWN), |(log, loading)| (log.next.max(loading.read_to), log.epoch))
     }
 
-    /// The last records that were applied to a store were written under this leader epoch. That of records which are read again does not
-    /// belong to the state's position.
+    /// Records the leader epoch of the last applied records. Reread records do not affect the
+    /// position.
     pub(crate) fn note_epoch(&mut self, store: usize, epoch: i32) {
         let (position, _) = self.position(store);
         if let Some(changelog) = self.changelogs.get_mut(store).filter(|log| log.next == position) {
@@ -138,13 +139,13 @@ impl Restoring {
         }
     }
 
-    /// Whether a changelog has lost records while it was read.
+    /// Returns whether a changelog was truncated during restoration.
     pub(crate) fn is_cut(&self) -> bool {
         self.is_cut
     }
 
-    /// Everything before `end` was read, where the changelog's leader epoch is `epoch`: compaction may have removed the last
-    /// records there.
+    /// Advances to `end` at leader epoch `epoch`, since compaction may have removed the last
+    /// records.
     pub(crate) fn reached(&mut self, store: usize, end: i64, epoch: i32) {
         if let Some(changelog) = self.changelogs.get_mut(store) {
             changelog.next = changelog.next.max(end);
@@ -152,8 +153,8 @@ impl Restoring {
         }
     }
 
-    /// The changelog has lost records that were read, and ends at `end` now. They stay in the state, which is to be written to the
-    /// changelogs again.
+    /// Handles truncation to `end` of records already read. They stay in the state, which must be
+    /// rewritten to the changelogs.
     pub(crate) fn cut_back(&mut self, store: usize, end: i64) {
         tracing::warn!(task = %self.id, store, end, "a changelog has lost records while it was read");
         self.is_cut = true;
@@ -162,7 +163,8 @@ impl Restoring {
         }
     }
 
-    /// Takes changelog records of one store: offset, row, commit header. Their rows are written by the next checkpoint, or at the end.
+    /// Applies a store's changelog records (offset, row, commit header). Rows are written at the
+    /// next checkpoint or at the end.
     pub(crate) fn apply(
         &mut self,
         store: usize,
@@ -178,7 +180,7 @@ impl Restoring {
             if is_progress_key(&row.0, changelog.id) {
                 row.1 = None;
             }
-            // The changelog has begun again.
+            // A lower offset means that the changelog was truncated.
             self.is_cut |= offset < changelog.next;
             changelog.next = offset + 1;
             self.has_moved = true;
@@ -192,19 +194,19 @@ impl Restoring {
         Ok(())
     }
 
-    /// Changelog records whose header could not be read, since this was asked last.
+    /// Returns and resets the count of records with an unreadable header.
     pub(crate) fn take_unreadable(&mut self) -> u64 {
         self.readers.iter_mut().map(|reader| std::mem::take(&mut reader.unreadable)).sum()
     }
 
-    /// All changelogs were read to their ends: judges what was left unfinished, and what others have overwritten.
+    /// Completes restoration, resolving unfinished commits and stale writes.
     pub(crate) fn finish(mut self) -> Result<Ready, StoreError> {
         if let Local::Later(keys) = std::mem::take(&mut self.mode) {
             return self.finish_later(keys);
         }
         let names = self.stores.names();
         for (changelog, reader) in self.changelogs.iter_mut().zip(&self.readers) {
-            // What was claimed in a log that is lost says nothing about the next one.
+            // A claim in a truncated log is no longer valid.
             changelog.claim = if self.is_cut { -1 } else { reader.claim() };
         }
         let restored = finish(&names, std::mem::take(&mut self.readers));
@@ -214,11 +216,11 @@ impl Restoring {
             }
         }
         self.write_rows(None)?;
-        // What was read from the changelogs was applied on top of the local state, and is later than it.
+        // Changelog records were applied on top of the local state, so they are newer.
         let local_commit = self.local.as_ref().map_or(0, |local| local.commit);
         let mut progress = restored.progress.or(self.local.take()).unwrap_or_default();
         progress.commit = progress.commit.max(local_commit).max(restored.highest);
-        // Where the whole state is written again, that takes back what is unfinished.
+        // A full state rewrite also rolls back the unfinished commit.
         let unfinished = restored.unfinished.as_ref().map(|(id, _)| *id);
         let compensates = unfinished.filter(|_| !self.is_cut);
         let mut keys = restored.unfinished.map(|(_, keys)| keys).unwrap_or_default();
@@ -265,17 +267,18 @@ impl Restoring {
     }
 }
 
-/// A restored task. What it has to compensate must be acknowledged before it runs.
+/// A restored task. Any compensation must be acknowledged before it runs.
 #[derive(Debug)]
 pub(crate) struct Ready {
     pub(super) task: Task,
     pub(super) changes: Vec<Change>,
-    /// The whole state is to be written before the changes.
+    /// Set if the whole state must be rewritten before the changes.
     pub(super) rewriting: Option<Rewriting>,
 }
 
 impl Ready {
-    /// The task, which must claim its changelogs, and the commit to be finished, if there is anything to compensate.
+    /// Returns the task if a compensation is needed. It must then claim its changelogs and finish
+    /// the commit.
     pub(crate) fn compensation(&mut self) -> Option<&mut Task> {
         (!self.changes.is_empty()).then_some(&mut self.task)
     }
@@ -284,7 +287,8 @@ impl Ready {
         &self.task
     }
 
-    /// The commit that brings the changelogs up to the state; without records when they are.
+    /// Begins the commit that syncs the changelogs with the state. It is empty if they already
+    /// match.
     pub(crate) fn begin(mut self) -> (Task, Commit) {
         let changes = std::mem::take(&mut self.changes);
         let is_commit_of_its_own = !changes.is_empty() && self.task.compensates.is_none();

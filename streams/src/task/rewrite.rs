@@ -1,4 +1,4 @@
-//! Writes a whole state to its changelogs, in parts: each is a commit, and only the last one includes any input.
+//! Rewrites a whole state to its changelogs in several commits. Only the last has input positions.
 
 use super::restore::Ready;
 use super::{Commit, FinishError};
@@ -7,14 +7,14 @@ use crate::store::changelog::commit_records;
 use crate::store::meta::Progress;
 use bytes::Bytes;
 
-/// Rows of one part. All of them are in memory at once.
+/// Maximum rows per part, all of which are held in memory.
 const PART_ROWS: usize = 500;
-/// Bytes of keys and values from which a part takes no more rows.
+/// Key and value bytes at which a part is full.
 const PART_BYTES: usize = 4 * 1024 * 1024;
-/// Rows that are read at once: those that the part has no room for are read again.
+/// Rows per scan. Rows that do not fit in the part are reread.
 const SCAN_ROWS: usize = 10;
 
-/// How far a state is written.
+/// Progress of a state rewrite.
 #[derive(Debug, Default)]
 pub(super) struct Rewriting {
     store: usize,
@@ -24,8 +24,8 @@ pub(super) struct Rewriting {
 }
 
 impl Ready {
-    /// The next part of a state that is to be written again; `None` when only the last commit is left. It must be acknowledged,
-    /// and given to [`Ready::written`], before the one after it.
+    /// Returns the next part of a rewrite, or `None` if only the final commit remains. Each part
+    /// must be acknowledged and passed to [`Ready::written`] before the next.
     pub(crate) fn next_part(&mut self) -> Result<Option<Commit>, StoreError> {
         let Some(rewriting) = &mut self.rewriting else { return Ok(None) };
         let task = &mut self.task;
@@ -43,7 +43,7 @@ impl Ready {
                 };
                 task.stores.engine().scan(store, &rewriting.from, SCAN_ROWS, &mut take)?;
                 match keys.last() {
-                    // The next key there can be.
+                    // The smallest possible next key.
                     Some((_, last)) if keys.len() > before => {
                         rewriting.from = [&last[..], &[0]].concat();
                     }
@@ -59,7 +59,8 @@ impl Ready {
             return Ok(None);
         }
         if !std::mem::replace(&mut rewriting.has_begun, true) {
-            // Whoever opens the state before the last commit is to begin anew: no changelog reaches this offset.
+            // An unreachable offset makes the rewrite restart if the state is reopened before the
+            // final commit.
             let meta = task.metas(&task.progress, |_| i64::MAX);
             task.stores.commit(meta)?;
         }
@@ -72,7 +73,7 @@ impl Ready {
         Ok(Some(Commit::new(task.changelogs.len(), records, progress)))
     }
 
-    /// Takes note of where a part was written.
+    /// Records the offsets of a written part.
     pub(crate) fn written(
         &mut self,
         part: &Commit,

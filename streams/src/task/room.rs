@@ -1,6 +1,6 @@
 //! The limit on the results of one record, which are in memory until they are sent.
 
-/// A step that can forward its results in pieces takes this part of the limit for each.
+/// A step that emits in chunks uses this fraction of the limit per chunk.
 const PIECES: usize = 64;
 
 /// Counts the bytes of a record's results.
@@ -15,7 +15,7 @@ impl Room {
         Room { max_bytes, taken_bytes: 0 }
     }
 
-    /// Counts a result whose key and value have so many bytes. Fails when there is no room for it.
+    /// Charges a result's key and value `bytes`. Fails if the limit is exceeded.
     pub(crate) fn take(&mut self, bytes: usize) -> Result<(), String> {
         self.taken_bytes = self.taken_bytes.saturating_add(size_of::<super::Output>() + bytes);
         if self.is_exceeded() {

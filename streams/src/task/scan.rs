@@ -6,11 +6,10 @@ use super::uncommitted::Change;
 use crate::store::{KeyRange, StoreError};
 use bytes::Bytes;
 
-/// Rows of a scan's first page; most scans want few. Each further page is twice as long, up to the most.
+/// Size of the first page, as most scans are short. Each later page doubles, up to the maximum.
 const FIRST_PAGE_ROWS: usize = 16;
 const MAX_PAGE_ROWS: usize = 1024;
 
-/// A row in bytes.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct RawRow {
     pub key: Bytes,
@@ -18,12 +17,13 @@ pub(crate) struct RawRow {
     pub timestamp_ms: i64,
 }
 
-/// Reads a range page by page. It borrows nothing, so the store may be written meanwhile: rows that were returned may be changed or
-/// removed freely, and whether it sees a change of a later row is not defined.
+/// A paged range scan. It borrows nothing, so the store may be written during the scan. Rows
+/// already returned may be changed or removed. Whether changes to later rows are visible is
+/// unspecified.
 #[derive(Debug)]
 pub(crate) struct Scan {
     store: usize,
-    /// What is not in a page yet.
+    /// The range that is still unread.
     rest: Option<KeyRange>,
     page: std::vec::IntoIter<RawRow>,
     page_rows: usize,
@@ -42,12 +42,12 @@ impl Scan {
         }
     }
 
-    /// For a scan that often ends at its first row.
+    /// Disables read-ahead, for scans that often stop at the first row.
     pub(crate) fn without_reading_ahead(self) -> Scan {
         Scan { page_rows: 1, ..self }
     }
 
-    /// For a scan that is kept between records, and its page with it.
+    /// Uses small pages, for scans that are retained between records.
     pub(crate) fn in_short_pages(self) -> Scan {
         Scan { max_page_rows: FIRST_PAGE_ROWS, ..self }
     }
@@ -77,7 +77,8 @@ impl Scan {
         let limit = self.page_rows;
         let mut rows: Vec<(Bytes, Change)> = stores.uncommitted_range(self.store, &range, limit);
         let committed = stores.committed().range(self.store, &range, limit)?;
-        // A side that has filled its page may have more rows behind it: the page ends where the first such side does.
+        // A side that filled its page may have more rows, so end the page where the first such side
+        // ends.
         let ends =
             [rows.get(limit - 1).map(|row| &row.0), committed.get(limit - 1).map(|row| &row.0)];
         let end = ends.into_iter().flatten().min_by(|a, b| range.order(a, b)).cloned();
@@ -85,7 +86,7 @@ impl Scan {
             let (value, timestamp_ms) = split(stores.name(self.store), stored)?;
             rows.push((key, (Some(value), timestamp_ms)));
         }
-        // The sort is stable: of two rows of one key, the uncommitted one comes first, and stays.
+        // The stable sort puts a key's uncommitted row first, so it wins.
         rows.sort_by(|a, b| range.order(&a.0, &b.0));
         rows.dedup_by(|a, b| a.0 == b.0);
         let page = rows

@@ -1,4 +1,5 @@
-//! What `sim` needs to run tasks without the runtime. Only there with the feature `simulation`, and no part of the library's interface.
+//! Lets `sim` run tasks without the runtime. Requires the `simulation` feature and is not public
+//! API.
 
 use super::{InputQueues, Restoring, Task, TaskParts, store_specs};
 use crate::store::changelog::ChangelogReader;
@@ -14,7 +15,7 @@ pub use super::committer::Step;
 
 /// The application id of every simulated app.
 pub const APP: &str = "app";
-/// Room for a few rows, so that some are read from memory and some from the store.
+/// Fits only a few rows, to exercise both cache hits and misses.
 const RECENT_BYTES: usize = 2_048;
 
 /// A task whose state is being restored.
@@ -47,7 +48,7 @@ impl Opening {
         self.0.readers.fill_with(|| ChangelogReader::new(-1));
     }
 
-    /// Whether the local state has nothing of any changelog.
+    /// Returns whether the local state includes no changelog records.
     pub fn is_empty(&self) -> bool {
         (0..self.0.specs().len()).all(|store| self.0.position(store).0 == 0)
     }
@@ -57,7 +58,7 @@ impl Opening {
         self.0.checkpoint()
     }
 
-    /// Applies the next records of a store's changelog, which are all that it has before `end`.
+    /// Applies all remaining records of a store's changelog before `end`.
     pub fn apply(&mut self, store: usize, records: Vec<Input>, end: i64) -> Result<(), StoreError> {
         let rows = records.into_iter().filter_map(|record| {
             let header = record.headers.into_iter().find(|(name, _)| *name == COMMIT_HEADER);
@@ -69,7 +70,7 @@ impl Opening {
         Ok(())
     }
 
-    /// `write` carries out the steps that repair the changelogs, outside of any transaction.
+    /// Finishes restoration. `write` executes the changelog repair steps outside any transaction.
     pub async fn finish<E: From<FinishError>>(
         self,
         mut write: impl AsyncFnMut(Step) -> Result<Vec<i64>, E>,
@@ -97,7 +98,7 @@ impl Committer {
         Committer(super::Committer::new(guarantee, APP.into()))
     }
 
-    /// `offsets` say where the records of the last step were written.
+    /// Returns the next step. `offsets` are those of the previous step's records.
     pub fn next(
         &mut self,
         tasks: &mut BTreeMap<TaskId, Task>,
@@ -128,7 +129,7 @@ impl Queues {
         self.0.first_offset(id)
     }
 
-    /// Lets the task process the record that is next, if there is one, and returns that record.
+    /// Processes and returns the next record, if any.
     pub fn process_next(
         &mut self,
         task: &mut Task,
@@ -142,7 +143,8 @@ impl Queues {
     }
 }
 
-/// Sets a number that is committed with the task's state and changes no row. Returns the one before.
+/// Sets a number that is committed with the task's state and changes no row. Returns the one
+/// before.
 pub fn replace_mark(task: &mut Task, mark: Option<i64>) -> Option<i64> {
     let variables = &mut task.stores.variables;
     let variable = variables.named("simulation/mark");

@@ -1,4 +1,4 @@
-//! A source of a task's graph, which reads inputs as records.
+//! A source node, which deserializes inputs into records.
 
 use super::effects::{JsonText, TopicFormat};
 use super::process::origin_of;
@@ -22,7 +22,7 @@ impl Source {
         self.format.value.serde() == Serde::Json && !self.format.changes
     }
 
-    /// Fails with a message that says which part of the input is wrong.
+    /// Deserializes `input`. The error names the invalid part.
     #[inline]
     pub(super) fn read(&self, input: &Input) -> Result<Record, String> {
         let format = &self.format;
@@ -41,7 +41,7 @@ impl Source {
         Ok(record)
     }
 
-    /// The old and the new one.
+    /// Returns the old and new values.
     #[inline]
     fn read_value(&self, input: &Input) -> Result<(Value, Value), String> {
         let format = &self.format.value;
@@ -58,7 +58,7 @@ impl Source {
         Ok((Value::Null, value))
     }
 
-    /// `value` was read of `input`.
+    /// `value` must have been read from `input`.
     pub(super) fn json_text(&self, input: &Input, value: &Value) -> Option<JsonText> {
         let text = input.value.as_ref().filter(|_| self.has_json())?;
         Some(JsonText { value: value.clone(), text: text.clone() })

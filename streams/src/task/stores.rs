@@ -1,5 +1,5 @@
-//! The stores of a task while it processes: what changed since the last commit, over the engine.
-//! [`crate::processor`] has the views of each kind of store.
+//! A task's stores, as uncommitted changes layered over the engine. See [`crate::processor`] for
+//! the typed views.
 
 mod rows;
 
@@ -15,10 +15,9 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use protocol::Str;
 use std::cell::RefCell;
 
-/// In front of a stored value: its timestamp (ms, big endian), as in Kafka's timestamped stores.
+/// Stored values start with a big-endian millisecond timestamp, as in Kafka's timestamped stores.
 const TIMESTAMP_BYTES: usize = 8;
 
-/// All stores of one task.
 #[derive(Debug)]
 pub(crate) struct TaskStores {
     definitions: Vec<StoreDefinition>,
@@ -28,14 +27,15 @@ pub(crate) struct TaskStores {
     recent: RefCell<Recent>,
     parsed: RefCell<Parsed>,
     dirty_bytes: usize,
-    /// Longest row, key and value: its changelog must take it.
+    /// Maximum size of a row's key and value, so that it fits in the changelog.
     max_row_bytes: usize,
     pub variables: Variables,
     /// The global tables, if the task reads any.
     pub globals: Option<GlobalStores>,
-    /// One a store.
+    /// One per store.
     pub retentions: Vec<Retention>,
-    /// Whether any keeps windows, versions or records in the order of time, which stream time closes, removes or releases for good.
+    /// Whether any store has windows, versions or buffered records that stream time irreversibly
+    /// expires.
     pub go_by_time: bool,
 }
 
@@ -79,7 +79,7 @@ impl TaskStores {
         self.definitions.get(store).ok_or_else(missing)
     }
 
-    /// For who may write to it.
+    /// Returns the engine for direct writes.
     pub(crate) fn engine(&mut self) -> &mut dyn StateStore {
         self.recent.get_mut().clear();
         &mut *self.engine
@@ -93,7 +93,6 @@ impl TaskStores {
         self.recent.get_mut().max_bytes = bytes;
     }
 
-    /// Bytes that wait for the next commit.
     pub(crate) fn dirty_bytes(&self) -> usize {
         self.dirty_bytes
     }
@@ -107,7 +106,6 @@ impl TaskStores {
         self.uncommitted.get_mut(store).map(|rows| rows.range(range, limit)).unwrap_or_default()
     }
 
-    /// What changed since the last commit.
     pub(crate) fn changes(&self) -> Vec<Change> {
         let mut changes = Vec::new();
         for (store, rows) in self.uncommitted.iter().enumerate() {
@@ -144,14 +142,13 @@ impl TaskStores {
         self.engine.commit(writes, Some(meta)).inspect_err(|_| self.recent.get_mut().clear())
     }
 
-    /// Forgets what changed since the last commit.
     pub(crate) fn roll_back(&mut self) {
         self.uncommitted.iter_mut().for_each(|rows| drop(rows.take()));
         self.dirty_bytes = 0;
     }
 }
 
-/// A value as the engine keeps it.
+/// Encodes a value for the engine.
 pub(crate) fn stored(value: &[u8], timestamp_ms: i64) -> Bytes {
     let mut out = BytesMut::with_capacity(TIMESTAMP_BYTES + value.len());
     out.put_i64(timestamp_ms);

@@ -114,7 +114,7 @@ fn only_topics_that_a_task_reads_have_positions() {
 }
 
 #[test]
-fn a_state_of_large_rows_is_written_again_in_small_parts() {
+fn rewrites_large_rows_in_small_parts() {
     let topology = count("old");
     let engine = MemoryStores::new();
     let mut task = open(&topology, &engine);
@@ -162,7 +162,7 @@ fn a_late_record_makes_suppress_scan_nothing() {
     assert_eq!((out.len(), visited.load(Ordering::Relaxed)), (3, 0));
 }
 
-/// Sets a timer on stream time in `init`, and does this for each record.
+/// Schedules a stream-time timer in `init`, and calls the function for each record.
 struct Timed(fn(&mut Context<'_>, Timer), Option<Timer>);
 
 impl Processor for Timed {

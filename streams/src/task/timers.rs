@@ -3,9 +3,9 @@
 /// The clock of a timer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Clock {
-    /// The highest timestamp that the task has read. It stands still while no record comes.
+    /// The highest timestamp that the task has read. Advances only when records arrive.
     StreamTime,
-    /// What a processor does on this clock is not repeated in the same way after a crash.
+    /// System time. Its timers are not repeatable after a crash.
     WallClock,
 }
 
@@ -13,7 +13,6 @@ pub enum Clock {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timer(u64);
 
-/// Most timers of one task.
 pub(crate) const MAX_TIMERS: usize = 1_000;
 
 #[derive(Debug)]
@@ -32,7 +31,8 @@ pub(crate) struct Timers {
     next_id: u64,
     /// The clocks that any timer was set on.
     used: Vec<Clock>,
-    /// Whether a timer was set or cancelled since the processors' `init`. A restart brings back only what `init` sets.
+    /// Whether a timer was set or cancelled since the processors' `init`. A restart brings back
+    /// only what `init` sets.
     pub has_changed: bool,
     pub wall_clock_ms: i64,
 }
@@ -81,10 +81,11 @@ impl Timers {
         self.entries.iter().filter(|entry| entry.clock == clock).map(|entry| entry.due_ms).min()
     }
 
-    /// The timer that has been due longest, and its node. It is set to its next time after `now_ms`: missed times are skipped.
+    /// Returns the most overdue timer and its node, and reschedules it after `now_ms`, skipping
+    /// missed firings.
     pub(crate) fn take_due(&mut self, clock: Clock, now_ms: i64) -> Option<(usize, Timer)> {
         let of_clock = self.entries.iter_mut().filter(|entry| entry.clock == clock);
-        // At the end of time there is no next one.
+        // A timer at `i64::MAX` cannot be rescheduled.
         let due = of_clock.filter(|entry| entry.due_ms <= now_ms && entry.due_ms < i64::MAX);
         let entry = due.min_by_key(|entry| entry.due_ms)?;
         entry.due_ms = next_after(entry.due_ms, entry.interval_ms, now_ms);

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 /// A value or a removal, and its timestamp (ms).
 pub(super) type Change = (Option<Bytes>, i64);
 
-/// A key's first bytes as a number. Keys are ordered by it first, which mostly saves reading them.
+/// Returns a key's leading bytes as an integer, which settles most comparisons.
 fn prefix(key: &[u8]) -> u128 {
     if let Some(first) = key.first_chunk() {
         return u128::from_be_bytes(*first);
@@ -21,7 +21,6 @@ fn with_prefix(key: &Bytes) -> (u128, Bytes) {
     (prefix(key), key.clone())
 }
 
-/// Sorts rows by their keys.
 fn sorted<K: AsRef<[u8]>, V>(rows: impl Iterator<Item = (K, V)>) -> impl Iterator<Item = (K, V)> {
     let mut rows: Vec<_> = rows.map(|row| (prefix(row.0.as_ref()), row)).collect();
     rows.sort_unstable_by(|(a, (a_key, _)), (b, (b_key, _))| {
@@ -33,7 +32,7 @@ fn sorted<K: AsRef<[u8]>, V>(rows: impl Iterator<Item = (K, V)>) -> impl Iterato
 #[derive(Debug, Default)]
 pub(super) struct Uncommitted {
     rows: HashMap<Bytes, Change>,
-    /// The keys of all rows, from the first range scan until the next commit.
+    /// Sorted key index, built on the first range scan and dropped on commit.
     ordered: Option<BTreeSet<(u128, Bytes)>>,
 }
 
@@ -69,12 +68,12 @@ impl Uncommitted {
         found
     }
 
-    /// In the order of their keys.
+    /// Iterates in key order.
     pub(super) fn iter(&self) -> impl Iterator<Item = (&Bytes, &Change)> {
         sorted(self.rows.iter())
     }
 
-    /// Removes all changes, and returns them in the order of their keys, in which an engine takes them fastest.
+    /// Drains the changes in key order, which is fastest for the engine.
     pub(super) fn take(&mut self) -> impl Iterator<Item = (Bytes, Change)> {
         self.ordered = None;
         sorted(self.rows.drain())

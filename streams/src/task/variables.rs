@@ -1,7 +1,7 @@
 //! A task's variables: numbers that are committed with its state, such as stream time.
 //!
-//! Kafka Streams keeps most of these in memory alone, so that a restart may admit a record that was late. Here a task decides the
-//! same with and without a crash.
+//! Kafka Streams keeps most of these only in memory, so a restart may admit a late record. Here a
+//! crash does not affect a task's decisions.
 
 use protocol::Str;
 use std::collections::BTreeMap;
@@ -47,20 +47,20 @@ impl Variables {
         }
     }
 
-    /// Raises the variable to `value` unless it is higher, and returns what it is then.
+    /// Sets the variable to the maximum of itself and `value`, and returns the result.
     pub(crate) fn raise(&mut self, variable: Variable, value: i64) -> i64 {
         let highest = self.get(variable).map_or(value, |known| known.max(value));
         self.set(variable, Some(highest));
         highest
     }
 
-    /// Those that have a value, for a commit.
+    /// Returns the variables that are set, for a commit.
     pub(crate) fn to_map(&self) -> BTreeMap<Str, i64> {
         let all = self.names.iter().zip(&self.values);
         all.filter_map(|(name, value)| Some((name.clone(), (*value)?))).collect()
     }
 
-    /// Takes the values of the commit that the state is at.
+    /// Restores the committed values.
     pub(crate) fn restore(&mut self, committed: &BTreeMap<Str, i64>) {
         for (name, value) in committed {
             let variable = self.named(name);

@@ -1,6 +1,6 @@
-//! What a join finds out about the nodes above it, and changes there.
+//! Inspection and adjustment of a join's upstream nodes.
 //!
-//! What the nodes below an aggregation in windows know of those windows.
+//! Window metadata for nodes downstream of a windowed aggregation.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +24,8 @@ fn partition_key(nodes: &[Node], details: &[NodeDetails], node: NodeId, own: For
     read.filter(|read| read.type_of() == own.type_of()).map_or(own, Format::widened)
 }
 
-/// A record that is sent again after a crash is recognised only in the partition that it went to before, so the producer must not choose.
+/// Deduplication requires a resent record to reach the same partition, so the producer must not
+/// choose.
 pub(crate) fn partition_without_key(record: &Record) -> Option<i32> {
     record.key.is_null().then_some(0)
 }
@@ -38,7 +39,7 @@ pub(crate) struct Windowing {
 }
 
 impl Windowing {
-    /// Of a node with these parents: none unless all have windows.
+    /// Combines the parents' windowing. Returns `None` unless all are windowed.
     pub(super) fn below(mut parents: impl Iterator<Item = Option<Windowing>>) -> Option<Windowing> {
         let first = parents.next()??;
         parents.try_fold(first, |all, parent| {
@@ -58,7 +59,8 @@ impl Windowing {
 }
 
 impl Topology {
-    /// [`GraphBuilder::partition_key`] of the rows of the store with this index, whose keys have the format `own`.
+    /// [`GraphBuilder::partition_key`] of the rows of the store with this index, whose keys have
+    /// the format `own`.
     pub(crate) fn store_partition_key(&self, store: usize, own: Format) -> Format {
         match self.nodes.iter().position(|node| node.stores.contains(&store)) {
             Some(user) => partition_key(&self.nodes, &self.details, NodeId(user), own),
@@ -66,7 +68,8 @@ impl Topology {
         }
     }
 
-    /// The output topics that have windowed keys, each with the length of the window at the end of a key.
+    /// The output topics that have windowed keys, each with the length of the window at the end of
+    /// a key.
     pub(crate) fn windowed_outputs(&self) -> impl Iterator<Item = (&Str, usize)> {
         let nodes = self.subtopologies.iter().flat_map(|part| &part.nodes);
         nodes.filter_map(|id| match (&self.node(*id).kind, self.details(*id).key.window_bytes()) {
@@ -97,7 +100,8 @@ impl GraphBuilder {
         found
     }
 
-    /// Lets records without a key pass the repartition topics above `node`, for a left or outer join.
+    /// Lets records without a key pass the repartition topics above `node`, for a left or outer
+    /// join.
     pub(crate) fn keep_null_keys_above(&mut self, node: NodeId) {
         for id in self.ancestors(node) {
             let Some((node, details)) = self.nodes.get_mut(id.0).zip(self.details.get_mut(id.0))
@@ -112,8 +116,8 @@ impl GraphBuilder {
         }
     }
 
-    /// The format that a key needs in order to be written to the partition of the records of `node`: that of the topic which they were
-    /// read from (of several, the first), or `own` if that has keys of another type.
+    /// Returns the key format that co-partitions with `node`. This is its first source topic's
+    /// format, or `own` if that topic has a different key type.
     pub(crate) fn partition_key(&self, node: NodeId, own: Format) -> Format {
         partition_key(&self.nodes, &self.details, node, own)
     }
@@ -124,7 +128,8 @@ impl GraphBuilder {
         }
     }
 
-    /// The format of the keys that `node` forwards, which for windowed ones depends on their windows.
+    /// The format of the keys that `node` forwards, which for windowed ones depends on their
+    /// windows.
     pub(crate) fn key_format<K: Datum>(&self, node: NodeId) -> Format {
         match (self.windowing(node), K::format_within_window()) {
             (Some(windowing), Some(key)) => windowing.format(key),

@@ -12,12 +12,12 @@ use protocol::Str;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
-/// Most nodes of a topology: a record descends it by recursion.
+/// Maximum nodes per topology, since records traverse it recursively.
 const MAX_NODES: usize = 500;
-/// Longest name of a step: it becomes part of a topic's name, which may have 249 characters.
+/// Maximum step name length. It becomes part of a topic name, which is limited to 249 characters.
 const MAX_NAME_CHARS: usize = 100;
 
-/// A topology that cannot be.
+/// An invalid topology.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum TopologyError {
     #[error("the name `{0}` is used twice: a name identifies a step and its state, choose another")]
@@ -38,7 +38,7 @@ pub enum TopologyError {
     TooManyNodes,
 }
 
-/// Whether `name` can be part of a topic's name.
+/// Checks that `name` can be part of a topic name.
 pub fn check_name(name: &str) -> Result<(), TopologyError> {
     let fits = !name.is_empty()
         && name.len() <= MAX_NAME_CHARS
@@ -48,7 +48,7 @@ pub fn check_name(name: &str) -> Result<(), TopologyError> {
     if fits { Ok(()) } else { Err(TopologyError::BadName(name.to_owned())) }
 }
 
-/// A topology in the making.
+/// A topology under construction.
 #[derive(Debug, Default)]
 pub struct GraphBuilder {
     pub(super) nodes: Vec<Node>,
@@ -59,7 +59,7 @@ pub struct GraphBuilder {
     pub(super) key_filters: Vec<NodeId>,
     stores_by_name: BTreeMap<Str, usize>,
     pub(crate) globals: super::global::Globals,
-    /// The first thing that went wrong: reported by [`GraphBuilder::build`], so that the DSL reads as one chain.
+    /// The first error, deferred to [`GraphBuilder::build`] so that DSL calls can be chained.
     error: Option<TopologyError>,
 }
 
@@ -72,7 +72,7 @@ impl GraphBuilder {
         self.error.get_or_insert(error);
     }
 
-    /// A name for a step that has no state and was given none.
+    /// Generates a name for an unnamed stateless step.
     pub fn generated_name(&self, operation: &str) -> String {
         format!("{operation}-{:010}", self.nodes.len())
     }
@@ -132,14 +132,12 @@ impl GraphBuilder {
         self.add_topic_node(name, NodeKind::Source(source), formats, &[])
     }
 
-    /// Takes the timestamps of the records of `source` from the records themselves.
     pub fn set_timestamp_extractor(&mut self, source: NodeId, extractor: TimestampExtractor) {
         if let Some(details) = self.details.get_mut(source.0) {
             details.timestamp = Some(extractor);
         }
     }
 
-    /// Chooses the partitions of what the sinks of `topic` write.
     pub(crate) fn set_partitioner(&mut self, topic: &Topic, partitioner: Partitioner) {
         for (node, details) in self.nodes.iter().zip(&mut self.details) {
             if matches!(&node.kind, NodeKind::Sink(sink) if sink.topic == *topic) {
@@ -148,7 +146,7 @@ impl GraphBuilder {
         }
     }
 
-    /// Gives the sink that was added last a partitioner of the user's.
+    /// Sets a custom partitioner on the most recently added sink.
     pub(crate) fn partition_last_sink(&mut self, choose: Arc<ChoosePartitions>) {
         let sink = self.nodes.iter().rposition(|node| matches!(node.kind, NodeKind::Sink(_)));
         if let Some(details) = sink.and_then(|sink| self.details.get_mut(sink)) {
@@ -160,7 +158,7 @@ impl GraphBuilder {
         self.details.get(table.0)?.view.clone()
     }
 
-    /// `table` forwards the changes of the rows that the store `name` has.
+    /// Marks `table` as materialized in the store `name`.
     pub(crate) fn set_stored_view(&mut self, table: NodeId, name: &str) {
         if let Some(store) = self.stores.iter().find(|store| store.name.as_str() == name) {
             let view = TableView::stored(store);
@@ -171,7 +169,7 @@ impl GraphBuilder {
         }
     }
 
-    /// Without a view, a table that is joined gets a further store.
+    /// Sets a table's view. A joined table without one gets an additional store.
     pub(crate) fn set_view(&mut self, table: NodeId, view: TableView) {
         if let Some(details) = self.details.get_mut(table.0) {
             details.view = Some(view);
@@ -284,8 +282,8 @@ impl GraphBuilder {
         self.add(node, formats, parents)
     }
 
-    /// Sends what `parent` forwards through the topic `<app>-<name>-repartition`; the result is the node that reads
-    /// it, in a subtopology of its own.
+    /// Routes the output of `parent` through the topic `<app>-<name>-repartition`. Returns the
+    /// reading node, which is in a separate subtopology.
     pub fn repartition(
         &mut self,
         name: &str,

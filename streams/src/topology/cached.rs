@@ -1,13 +1,15 @@
-//! Which nodes get a table's updates through the cache that merges them.
+//! Selects the nodes that receive table updates through the cache.
 
 use super::{Guarantee, NodeId, NodeKind, Topic, Topology};
 
 impl Topology {
-    /// Updates are merged where a table's changes become a stream, are grouped or go to a topic. A node with stores gets each, since it
-    /// may look the table's present row up.
+    /// Updates are merged where a table's changes become a stream, are grouped or are written to a
+    /// topic. A node with stores receives every update, since it may look up the table's current
+    /// row.
     ///
-    /// After a crash the cache is flushed at other records. So where state depends on the updates, what was sent before must have been
-    /// aborted: a worker that changes to transactions later may follow one that had none.
+    /// Flush points differ after a crash, so updates that feed state can be merged only if earlier
+    /// output was aborted. A worker that enables transactions later cannot assume that of its
+    /// predecessor.
     pub(crate) fn is_cached(&self, id: NodeId) -> bool {
         let is_table = |node| self.details(node).view.is_some();
         let leaves_table = !is_table(id)
@@ -23,7 +25,8 @@ impl Topology {
         parents.next().filter(|_| parents.next().is_none())
     }
 
-    /// Whether `table` forwards every update of a store's rows. `suppress` and windows that emit when they close have merged theirs.
+    /// Whether `table` forwards every update of a store's rows. `suppress` and windows that emit
+    /// when they close have merged theirs.
     fn updates(&self, table: NodeId) -> bool {
         let mut above = std::iter::successors(Some(table), |node| self.only_parent(*node));
         above
@@ -52,7 +55,7 @@ mod tests {
     use crate::operators::testing::spec;
     use crate::topology::{Guarantee, NodeId, Topology};
 
-    /// How many nodes are cached in a pipeline of these steps behind a grouping: without transactions, and with them.
+    /// Counts the cached nodes in these steps after a grouping, without and with transactions.
     fn cached(steps: &str) -> [usize; 2] {
         let spec = spec(&format!(
             "sources: [{{name: in, topic: in}}]
@@ -69,7 +72,7 @@ pipelines: [{{name: p, from: in, steps: [{{name: g, groupByKey: {{}}}}, {steps}]
     }
 
     #[test]
-    fn updates_are_merged_where_they_leave_a_table_and_before_state_only_in_transactions() {
+    fn caches_updates_that_feed_state_only_with_transactions() {
         let count = "{name: c, count: {}}";
         assert_eq!(cached(count), [1, 1]);
         assert_eq!(cached(&format!("{count}, {{name: f, filter: {{where: value > 1}}}}")), [1, 1]);
@@ -81,7 +84,7 @@ pipelines: [{{name: p, from: in, steps: [{{name: g, groupByKey: {{}}}}, {steps}]
     }
 
     #[test]
-    fn final_results_are_not_held_back() {
+    fn final_results_are_not_cached() {
         let windows = "{name: w, windowedBy: {tumbling: 1m}}, {name: c, count: {}}";
         assert_eq!(
             cached(&format!("{windows}, {{name: s, suppress: {{untilWindowCloses: true}}}}")),

@@ -1,27 +1,27 @@
-//! What a topology knows of a node beside the fields of [`super::Node`].
+//! Node metadata in addition to the fields of [`super::Node`].
 
 use crate::Format;
 use crate::processor::{ProcessError, TableView};
 use crate::record::{Origin, Record};
 use std::sync::Arc;
 
-/// Returns the event time (ms) of a record that was read, in place of the timestamp that it has in its topic. A record whose time is
-/// negative is dropped.
+/// Returns the event time (ms) of a record that was read, in place of the timestamp that it has in
+/// its topic. A record whose time is negative is dropped.
 pub type TimestampExtractor =
     Arc<dyn Fn(&Record, &Origin) -> Result<i64, ProcessError> + Send + Sync>;
 
 /// Returns the partition that a record is written to; with `None`, the producer chooses.
 pub(crate) type Partitioner = fn(&Record) -> Option<i32>;
 
-/// Returns the partitions that a record is written to, given how many its topic has. `None` leaves the choice to the default.
+/// Returns the partitions that a record is written to, given how many its topic has. `None` leaves
+/// the choice to the default.
 pub(crate) type ChoosePartitions =
     dyn Fn(&Record, i32) -> Result<Option<Vec<i32>>, ProcessError> + Send + Sync;
 
-/// A partitioner of the user's.
 #[derive(Clone)]
 pub(crate) struct OwnPartitioner {
     pub choose: Arc<ChoosePartitions>,
-    /// Of the topic. A worker sets it in each task.
+    /// The topic's partition count, set by the worker for each task.
     pub partitions: i32,
 }
 
@@ -36,19 +36,19 @@ pub(crate) struct NodeDetails {
     /// Formats in the topic of a source or sink.
     pub key: Format,
     pub value: Format,
-    /// Of the repartition topic that a source reads, if the app chooses them.
+    /// Explicit partition count of a source's repartition topic.
     pub partitions: Option<i32>,
     pub timestamp: Option<TimestampExtractor>,
-    /// Of the nearest aggregation in windows that its records come from.
+    /// Windows of the nearest upstream windowed aggregation.
     pub windowing: Option<super::Windowing>,
     pub partitioner: Option<Partitioner>,
-    /// It is asked before `partitioner`.
+    /// Takes precedence over `partitioner`.
     pub own_partitioner: Option<OwnPartitioner>,
-    /// The format of the keys by which its records are partitioned, where the topic above it has other keys.
+    /// Format of the partitioning key, if it differs from the upstream topic's key.
     pub partition_key: Option<Format>,
-    /// There if the node forwards a table whose rows can be looked up.
+    /// Set if the node forwards a table that supports lookups.
     pub view: Option<TableView>,
-    /// It keeps the latest rows of that table in a store.
+    /// Whether the node materializes that table.
     pub stores_rows: bool,
 }
 

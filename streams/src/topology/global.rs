@@ -7,17 +7,17 @@ use protocol::Str;
 
 #[derive(Debug, Clone)]
 pub(crate) struct GlobalTable {
-    /// Names its store.
+    /// Name of the store.
     pub name: Str,
     pub topic: Str,
-    /// Of the keys and values in its store.
+    /// Key and value formats in the store.
     pub formats: (Format, Format),
-    /// Of those in its topic, where they are converted on their way into the store.
+    /// Key and value formats in the topic, if they need conversion.
     pub topic_formats: (Option<Format>, Option<Format>),
 }
 
 impl GlobalTable {
-    /// Keys are looked up by their bytes, and one value has many texts in JSON; so such keys are converted too.
+    /// JSON keys are also converted, because lookups compare bytes and JSON text is not canonical.
     pub(crate) fn new(
         name: &str,
         topic: &str,
@@ -34,7 +34,7 @@ impl GlobalTable {
         }
     }
 
-    /// Differs if an edit changes how records become rows.
+    /// Returns a fingerprint of the record-to-row conversion.
     pub(crate) fn conversion(&self) -> String {
         let describe = |read: &Option<Format>, stored: &Format| {
             read.as_ref().map_or(String::new(), |read| format!("{read} as {stored}"))

@@ -1,4 +1,4 @@
-//! Internal topics: which there are, and their configuration, which is Kafka's.
+//! Internal topics and their Kafka-compatible configuration.
 
 use super::{Node, NodeDetails, NodeKind, Topic, Topology};
 use protocol::Str;
@@ -8,8 +8,8 @@ use protocol::Str;
 pub struct InternalTopic {
     pub name: Str,
     pub kind: InternalTopicKind,
-    /// Subtopology whose partition count it takes: for a repartition topic the one that writes it, for a changelog
-    /// the one that owns the store.
+    /// Subtopology whose partition count it takes: for a repartition topic the one that writes it,
+    /// for a changelog the one that owns the store.
     pub subtopology: usize,
 }
 
@@ -40,7 +40,7 @@ impl InternalTopicKind {
 }
 
 impl Topology {
-    /// The repartition topics whose number of partitions the app has chosen, with that number.
+    /// Returns the repartition topics with an explicit partition count, and that count.
     pub(crate) fn chosen_partitions(&self, application_id: &str) -> Vec<(Str, i32)> {
         let chosen = |(node, details): (&Node, &NodeDetails)| match &node.kind {
             NodeKind::Source(source) => {
@@ -51,7 +51,7 @@ impl Topology {
         self.nodes.iter().zip(&self.details).filter_map(chosen).collect()
     }
 
-    /// Every internal topic, repartition topics in the order in which records pass through them.
+    /// Returns all internal topics. Repartition topics are in data flow order.
     pub fn internal_topics(&self, application_id: &str) -> Vec<InternalTopic> {
         let mut topics = Vec::new();
         for (subtopology, part) in self.subtopologies.iter().enumerate() {

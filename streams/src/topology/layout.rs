@@ -1,9 +1,9 @@
-//! How the rows of a store are laid out. An app cannot read the rows that a version with another layout has written.
+//! Store row layouts. Rows written with one layout cannot be read with another.
 
 use super::StoreKind;
 use std::fmt;
 
-/// All of a [`StoreKind`] that decides how rows are read. For how long they are retained does not.
+/// The parts of a [`StoreKind`] that affect row encoding. Excludes retention.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RowLayout {
     KeyValue,
@@ -27,7 +27,8 @@ impl RowLayout {
         }
     }
 
-    /// What a task commits with its state. Key-value stores, the only ones of release 0.1, have no number.
+    /// Returns the layout id committed with the state. Key-value stores, the only kind in 0.1, have
+    /// none.
     pub(crate) fn number(self) -> Option<i64> {
         match self {
             RowLayout::KeyValue => None,

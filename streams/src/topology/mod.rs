@@ -1,11 +1,12 @@
-//! The typed topology: what the DSL and the declared app compile to, and what tasks run.
+//! The typed topology, which the DSL and declarative apps compile to and tasks execute.
 //!
-//! A topology is a graph of sources, processors and sinks. It falls into *subtopologies*, its connected parts:
-//! records pass from one to another through repartition topics alone, so that each can be spread over partitions
-//! and workers by itself. A *task* is one subtopology for one partition number.
+//! A topology is a graph of sources, processors and sinks. Its connected components are
+//! *subtopologies*, which communicate only through repartition topics and so scale independently. A
+//! *task* is one subtopology for one partition number.
 //!
-//! Names are the identity of state: a store's name names its changelog topic and its files, a grouping's name names
-//! its repartition topic. Both are given by people, never counted, so that an edit elsewhere moves no state.
+//! Names identify state. A store's name determines its changelog topic and files, and a grouping's
+//! name its repartition topic. Both are explicit rather than generated, so unrelated edits do not
+//! move state.
 
 mod ancestors;
 mod builder;
@@ -40,24 +41,24 @@ use protocol::Str;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-/// As Kafka's `max.request.size`.
+/// Matches Kafka's `max.request.size`.
 pub(crate) const DEFAULT_MAX_RECORD_BYTES: usize = 1024 * 1024;
-/// What the limit of a row may be: a producer's buffer must hold several.
+/// Allowed range of the row size limit. A producer's buffer must hold several rows.
 pub(crate) const MAX_RECORD_BYTES: std::ops::RangeInclusive<usize> = 1024..=8 * 1024 * 1024;
 
 /// A checked topology, ready to run.
 #[derive(Debug)]
 pub struct Topology {
     pub(crate) nodes: Vec<Node>,
-    /// One a node.
+    /// One per node.
     details: Vec<NodeDetails>,
     pub(crate) stores: Vec<StoreSpec>,
-    /// One a store.
+    /// One per store.
     definitions: Vec<StoreDefinition>,
     pub(crate) subtopologies: Vec<Subtopology>,
-    /// Where records go that could not be processed (`errors.dead.letter.queue.topic.name`).
+    /// The dead-letter topic (`errors.dead.letter.queue.topic.name`).
     pub(crate) dead_letters: Option<Str>,
-    /// Longest row of a store, key and value.
+    /// Maximum size of a store row, including key and value.
     pub(crate) max_record_bytes: usize,
     settings: settings::Settings,
     engine: Option<std::sync::Arc<dyn crate::StateEngine>>,
@@ -112,14 +113,14 @@ impl Topology {
         part.stores.iter().filter_map(|store| self.definitions.get(*store)).cloned().collect()
     }
 
-    /// Topics that must be there before the app can run: those that are not its own.
+    /// Returns the external input topics, which must exist before the app can run.
     pub fn source_topics(&self) -> BTreeSet<Str> {
         let mut topics = self.topics(|s| &s.sources);
         topics.extend(self.globals.tables.iter().map(|table| table.topic.clone()));
         topics
     }
 
-    /// Topics of others that the app writes to.
+    /// Returns the external output topics.
     pub fn sink_topics(&self) -> BTreeSet<Str> {
         self.topics(|s| &s.sinks)
     }
@@ -135,7 +136,8 @@ impl Topology {
             .collect()
     }
 
-    /// The topic for records that cannot be processed; without one it is `<application id>-dead-letters`.
+    /// The topic for records that cannot be processed; without one it is
+    /// `<application id>-dead-letters`.
     pub fn dead_letter_topic(&self) -> Option<&Str> {
         self.dead_letters.as_ref()
     }
@@ -147,8 +149,8 @@ impl Topology {
         self
     }
 
-    /// Longest row that a store may have, key and value together (`max.request.size`). A record that would make a longer
-    /// one cannot be processed. At most 8 MiB.
+    /// Sets the maximum size of a store row, including key and value (`max.request.size`), up to 8
+    /// MiB. A record that would exceed it fails.
     #[must_use]
     pub fn with_max_record_bytes(mut self, bytes: usize) -> Topology {
         self.max_record_bytes = bytes.min(*MAX_RECORD_BYTES.end());

@@ -17,17 +17,17 @@ pub struct Node {
     pub name: String,
     pub kind: NodeKind,
     pub children: Vec<NodeId>,
-    /// Indexes into the topology's stores; a processor knows its stores by their place in this list.
+    /// Indexes into the topology's stores. Processors address stores by position in this list.
     pub stores: Vec<usize>,
-    /// Types of what the node forwards.
+    /// Types of the node's output.
     pub key: Type,
     pub value: Type,
 }
 
-/// Makes a processor for a task; called once a task and node.
+/// A processor factory, called once per task and node.
 pub type Supplier = Arc<dyn Fn() -> Box<dyn Processor> + Send + Sync>;
 
-/// What a node does.
+/// The role of a node.
 pub enum NodeKind {
     Source(Source),
     Processor(Supplier),
@@ -63,12 +63,12 @@ pub struct Sink {
     pub changes: bool,
 }
 
-/// A topic, before the application has its id.
+/// A topic reference, independent of the application id.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Topic {
     /// Named by the user; must exist.
     External(Str),
-    /// `<application id>-<name>-repartition`, made by the worker.
+    /// `<application id>-<name>-repartition`, created by the worker.
     Repartition(Str),
 }
 

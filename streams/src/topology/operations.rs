@@ -1,4 +1,4 @@
-//! Nodes that several operators are made of.
+//! Nodes shared by several operators.
 
 use super::{GraphBuilder, NodeId, StoreDefinition, Supplier, Topic};
 use crate::{Datum, Format, Serde, processor};
@@ -16,8 +16,8 @@ impl GraphBuilder {
         self.source_with(name, topic, (key.into(), value.into()), false)
     }
 
-    /// Keeps the records that `source` reads as the rows of a table, in `store`. They go through a repartition topic of the store's name
-    /// first, if equal keys may be in different partitions.
+    /// Materializes `source` as a table in `store`. First repartitions under the store's name if
+    /// equal keys may be in different partitions.
     pub(crate) fn keep_topic_in(&mut self, store: StoreDefinition, source: NodeId) -> NodeId {
         let mut parent = source;
         if self.details.get(source.0).is_some_and(|read| !read.key.keeps_partitions()) {
@@ -38,7 +38,7 @@ impl GraphBuilder {
         self.keep_table_in(StoreDefinition::key_value(name, key, value), parent)
     }
 
-    /// A step of the DSL that has no state, and therefore needs no name; it forwards keys of type `K` and values of type `V`.
+    /// Adds an unnamed stateless DSL step that forwards keys of type `K` and values of type `V`.
     pub(crate) fn stateless<K: Datum, V: Datum>(
         &mut self,
         operation: &str,
@@ -67,7 +67,7 @@ impl GraphBuilder {
         self.repartition_with(name, keyed, formats, false)
     }
 
-    /// Leaves out the records that have no key, before the repartition topic `name`.
+    /// Drops records without a key before the repartition topic `name`.
     pub(crate) fn keyed(&mut self, name: &str, parent: NodeId) -> NodeId {
         let types = self.types_of(parent);
         let node = self.processor(&format!("{name}-keyed"), parent, require_key(), &[], types);
@@ -88,7 +88,7 @@ impl GraphBuilder {
     }
 }
 
-/// Leaves out records without a key: they belong to no group and to no row.
+/// Drops records without a key, which belong to no group or row.
 fn require_key() -> Supplier {
     processor::supply(|context, record| {
         if record.key.is_null() {

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 /// Empty for most topologies.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RegistryFormats {
-    /// Each with its topic.
+    /// Key formats by topic.
     keys: Vec<(Str, Format)>,
     values: Vec<(Str, Format)>,
     written: Vec<Format>,
@@ -51,7 +51,7 @@ impl RegistryFormats {
         !self.keys.is_empty() || !self.values.is_empty()
     }
 
-    /// What has to be fetched before a record of `topic` is read.
+    /// Returns the fetches needed to read a record of `topic`.
     pub(crate) fn for_reading<'a>(
         &'a self,
         topic: &'a Str,
@@ -72,7 +72,7 @@ impl RegistryFormats {
         })
     }
 
-    /// What has to be fetched before anything is written.
+    /// Returns the fetches needed before writing.
     pub(crate) fn for_writing(&self) -> impl Iterator<Item = Fetch<'_>> {
         self.written.iter().filter_map(|format| format.fetch(Purpose::Writing))
     }

@@ -1,8 +1,8 @@
-//! How a topology is run: its processing guarantee, how long its tasks wait for input, and its error handlers.
+//! Runtime settings of a topology: processing guarantee, task idling and error handlers.
 //!
-//! Which engine keeps a task's state.
+//! State engine selection.
 //!
-//! How an app's workers share its tasks.
+//! Task distribution among an app's workers.
 
 use std::fmt;
 use std::sync::Arc;
@@ -10,7 +10,8 @@ use std::sync::Arc;
 use super::{NodeKind, Subtopology, Topic, Topology};
 use crate::StateEngine;
 
-/// Kafka's defaults of `commit.interval.ms`. Readers see the results of a transaction only when it is committed.
+/// Kafka's defaults of `commit.interval.ms`. Readers see the results of a transaction only when it
+/// is committed.
 const COMMIT_INTERVAL_MS: u64 = 30_000;
 pub(crate) const TRANSACTIONAL_COMMIT_INTERVAL_MS: u64 = 100;
 /// Queries, too, see only what is committed.
@@ -18,18 +19,19 @@ const QUERIED_COMMIT_INTERVAL_MS: u64 = 1_000;
 const DEFAULT_MAX_TIMESTAMP_AHEAD_MS: i64 = 24 * 60 * 60 * 1000;
 const DEFAULT_MAX_RESULT_BYTES: usize = 512 * 1024 * 1024;
 
-/// Kafka's `processing.guarantee`. The crate's documentation says what a worker does where none is chosen.
+/// Kafka's `processing.guarantee`. See the crate documentation for the default behaviour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Guarantee {
-    /// No transactions: results may be written again after a crash, and state may become wrong if a changelog is compacted then.
+    /// No transactions: results may be written again after a crash, and state may become wrong if a
+    /// changelog is compacted then.
     AtLeastOnce,
     /// Results, state and input offsets are committed in one transaction.
     ExactlyOnceV2,
 }
 
 impl Guarantee {
-    /// The name that Kafka has for it.
+    /// Returns the Kafka config value.
     pub fn name(self) -> &'static str {
         match self {
             Guarantee::AtLeastOnce => "at_least_once",
@@ -44,16 +46,16 @@ impl fmt::Display for Guarantee {
     }
 }
 
-/// What a worker does about a record that fails.
+/// Action for a failed record.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ErrorHandler {
-    /// It writes the record to the dead-letter topic, and goes on.
+    /// Writes the record to the dead-letter topic and continues.
     #[default]
     DeadLetter,
-    /// It logs and counts the record, and goes on.
+    /// Logs and counts the record, and continues.
     Skip,
-    /// It stops in the state `ERROR`, and commits nothing past the record.
+    /// Stops in the `ERROR` state without committing past the record.
     Stop,
 }
 
@@ -63,9 +65,9 @@ pub enum ErrorHandler {
 pub struct ErrorHandlers {
     /// The record, or its timestamp, cannot be read.
     pub deserialization: ErrorHandler,
-    /// A step fails on it.
+    /// A step fails on the record.
     pub processing: ErrorHandler,
-    /// One of its results cannot be serialized, or its topic refuses it.
+    /// A result cannot be serialized or is rejected by its topic.
     pub production: ErrorHandler,
 }
 
@@ -91,22 +93,24 @@ pub(crate) struct Settings {
     pub standby_replicas: Option<u16>,
 }
 
-/// Several inputs may be read in another order after a crash. A task without a store forgets which records of a repartition topic it
-/// has seen, and would pass a repeated one on to the next as new.
+/// Several inputs may be read in another order after a crash. A task without a store forgets which
+/// records of a repartition topic it has seen, and would pass a repeated one on to the next as new.
 fn needs_transactions(part: &Subtopology) -> bool {
     let any_internal = |topics: &[Topic]| topics.iter().any(|t| matches!(t, Topic::Repartition(_)));
     part.sources.len() > 1
         || (part.stores.is_empty() && any_internal(&part.sources) && any_internal(&part.sinks))
 }
 
-/// Kafka's `group.protocol`. To change it, stop all workers first; state and offsets stay.
+/// Kafka's `group.protocol`. Stop all workers before changing it. State and offsets are preserved.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum GroupProtocol {
-    /// A consumer group with the range assignor, which every broker serves. A rebalance stops all tasks.
+    /// A consumer group with the range assignor, which every broker serves. A rebalance stops all
+    /// tasks.
     #[default]
     Classic,
-    /// A streams group (KIP-1071). A rebalance stops only the tasks that move, and tasks can have standby replicas.
+    /// A streams group (KIP-1071). A rebalance stops only the tasks that move, and tasks can have
+    /// standby replicas.
     Streams,
 }
 
@@ -117,13 +121,13 @@ impl Topology {
         self
     }
 
-    /// The guarantee that was chosen, if one was.
+    /// Returns the configured guarantee, if any.
     pub fn guarantee(&self) -> Option<Guarantee> {
         self.settings.guarantee
     }
 
-    /// The guarantee that a worker begins with. Where none was chosen, it changes to transactions before it opens a task if the app has
-    /// state, and when a processor sets a timer that needs them.
+    /// Returns the guarantee that a worker starts with. If none is configured, it enables
+    /// transactions before opening a task of a stateful app, or when a timer requires them.
     pub fn initial_guarantee(&self) -> Guarantee {
         let of_part = |part| needs_transactions(part) || self.has_own_repartitioner(part);
         let needs_transactions =
@@ -135,7 +139,7 @@ impl Topology {
         }
     }
 
-    /// Whether a partitioner of the user's chooses the partitions of one of its repartition topics.
+    /// Returns whether one of the repartition topics of `part` has a custom partitioner.
     pub(crate) fn has_own_repartitioner(&self, part: &Subtopology) -> bool {
         part.nodes.iter().any(|id| {
             self.details(*id).own_partitioner.is_some()
@@ -152,8 +156,9 @@ impl Topology {
         }
     }
 
-    /// How long a task with several inputs waits for one that has no records, so as to process in the order of timestamps
-    /// (`max.task.idle.ms`). At 0, the default, it waits only for records that the brokers have already; below 0 it never waits.
+    /// Sets how long a task with several inputs waits for an empty one to preserve timestamp order
+    /// (`max.task.idle.ms`). The default, 0, waits only for records already on the brokers. A
+    /// negative value disables waiting.
     #[must_use]
     pub fn with_max_task_idle_ms(mut self, idle_ms: i64) -> Topology {
         self.settings.max_task_idle_ms = idle_ms;
@@ -164,9 +169,9 @@ impl Topology {
         self.settings.max_task_idle_ms
     }
 
-    /// How far a timestamp may be ahead of the worker's clock, in a task that keeps windows, versions or a buffer of `suppress`; 24 hours by
-    /// default. A record beyond it fails like one that cannot be read, since it would make all later records of its partition late. The
-    /// test driver has no such limit.
+    /// Sets how far a timestamp may be ahead of the worker's clock in tasks with windows, versions
+    /// or `suppress`. The default is 24 hours. Exceeding it is a deserialization error, since the
+    /// record would make all subsequent ones in its partition late. The test driver has no limit.
     #[must_use]
     pub fn with_max_timestamp_ahead_ms(mut self, ahead_ms: i64) -> Topology {
         self.settings.max_timestamp_ahead_ms = Some(ahead_ms.max(0));
@@ -177,8 +182,8 @@ impl Topology {
         self.settings.max_timestamp_ahead_ms.unwrap_or(DEFAULT_MAX_TIMESTAMP_AHEAD_MS)
     }
 
-    /// How many bytes the results of one record may take, which are in memory together; 512 MiB by default. Beyond it a task with state
-    /// stops the app, and in another the record fails.
+    /// Sets the maximum total size of one record's results in memory. The default is 512 MiB.
+    /// Exceeding it stops the app if the task is stateful, and fails the record otherwise.
     #[must_use]
     pub fn with_max_result_bytes(mut self, bytes: usize) -> Topology {
         self.settings.max_result_bytes = Some(bytes);
@@ -189,9 +194,10 @@ impl Topology {
         self.settings.max_result_bytes.unwrap_or(DEFAULT_MAX_RESULT_BYTES)
     }
 
-    /// The size of a worker's cache that merges updates (`statestore.cache.max.bytes`); 0, the default, turns it off. Where a table's changes
-    /// become a stream or go to a topic, only the latest of each key goes on: at the next commit, or when the cache is full. Changes that
-    /// other state depends on are merged only with transactions. The test driver has no cache.
+    /// Sets the size of a worker's record cache (`statestore.cache.max.bytes`). The default, 0,
+    /// disables it. Where a table feeds a stream or topic, only the latest update per key is
+    /// forwarded, on commit or when the cache is full. Updates that feed other state are merged
+    /// only with transactions. The test driver has no cache.
     #[must_use]
     pub fn with_cache_max_bytes(mut self, bytes: usize) -> Topology {
         self.settings.cache_max_bytes = bytes;
@@ -212,17 +218,19 @@ impl Topology {
         self.settings.error_handlers
     }
 
-    /// Has workers keep their tasks' state in `engine`, such as [`crate::MemoryStores`], in place of the state directory. Each worker needs an
-    /// engine of its own. What that loses is restored from the changelogs, so the guarantees stay the same.
+    /// Stores task state in `engine`, such as [`crate::MemoryStores`], instead of the state
+    /// directory. Each worker needs a separate engine. Lost state is restored from the changelogs,
+    /// so the guarantees are unchanged.
     ///
-    /// Global tables, and tasks with a queryable store, stay in the state directory: other threads read its snapshots.
+    /// Global tables, and tasks with a queryable store, stay in the state directory: other threads
+    /// read its snapshots.
     #[must_use]
     pub fn with_state_engine(mut self, engine: impl StateEngine + 'static) -> Topology {
         self.engine = Some(Arc::new(engine));
         self
     }
 
-    /// `None` for the worker's own.
+    /// Returns `None` for the worker's default engine.
     pub(crate) fn engine_of(&self, subtopology: usize) -> Option<&dyn StateEngine> {
         let is_queried =
             self.queryable.values().any(|store| store.subtopology == Some(subtopology));
@@ -235,7 +243,7 @@ impl Topology {
         self
     }
 
-    /// The protocol in use: with standby replicas it is [`GroupProtocol::Streams`], whichever was chosen.
+    /// Returns the effective protocol. Standby replicas force [`GroupProtocol::Streams`].
     pub fn group_protocol(&self) -> GroupProtocol {
         match self.settings.standby_replicas {
             Some(1..) => GroupProtocol::Streams,
@@ -243,8 +251,8 @@ impl Topology {
         }
     }
 
-    /// How many other workers keep a copy of each task's state (`num.standby.replicas`). Workers set the group's
-    /// `streams.num.standby.replicas` to it; without this call they leave that as it is.
+    /// Sets the number of standby replicas per task (`num.standby.replicas`). Workers write it to
+    /// the group's `streams.num.standby.replicas`, which is otherwise left unchanged.
     #[must_use]
     pub fn with_standby_replicas(mut self, replicas: u16) -> Topology {
         self.settings.standby_replicas = Some(replicas);

@@ -1,9 +1,10 @@
-//! How a topology falls into subtopologies.
+//! Splits a topology into subtopologies.
 
 use super::{Node, NodeId, NodeKind, Subtopology};
 use std::collections::BTreeMap;
 
-/// The connected parts, numbered by their first node; nodes are connected by edges and by shared stores.
+/// The connected parts, numbered by their first node; nodes are connected by edges and by shared
+/// stores.
 pub(super) fn split(nodes: &[Node]) -> Vec<Subtopology> {
     let mut groups = Groups::new(nodes.len());
     let mut store_user: BTreeMap<usize, usize> = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! What a topology knows of a store.
+//! Store definitions.
 
 use super::StoreSpec;
 use crate::Format;
@@ -11,23 +11,25 @@ pub struct StoreDefinition {
     /// Unique in the topology.
     pub name: Str,
     pub kind: StoreKind,
-    /// Of the key alone, without a window or version.
+    /// Format of the key, excluding any window or version.
     pub key: Format,
     pub value: Format,
 }
 
-/// What a store keeps for a key.
+/// The kind of a store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum StoreKind {
-    /// One value.
+    /// One value per key.
     KeyValue,
-    /// The values that were valid within `history_ms` before the store's latest timestamp, and the latest value.
+    /// The values that were valid within `history_ms` before the store's latest timestamp, and the
+    /// latest value.
     Versioned { history_ms: i64 },
-    /// A value for each window's start, or with `duplicates` all that were put. A window is kept until the store has one that
-    /// starts `retention_ms` later.
+    /// A value for each window's start, or with `duplicates` all that were put. A window is kept
+    /// until the store has one that starts `retention_ms` later.
     Window { size_ms: i64, retention_ms: i64, duplicates: bool },
-    /// A value for each session. A session is kept until the store has one that ends `retention_ms` later.
+    /// A value for each session. A session is kept until the store has one that ends `retention_ms`
+    /// later.
     Session { retention_ms: i64 },
 }
 
@@ -49,7 +51,7 @@ impl StoreDefinition {
         StoreDefinition::new(name, StoreKind::KeyValue, key, value)
     }
 
-    /// The store as plain serdes describe it.
+    /// Describes the store in terms of plain serdes.
     pub(crate) fn spec(&self) -> StoreSpec {
         let key = match self.kind {
             StoreKind::KeyValue => self.key.serde(),

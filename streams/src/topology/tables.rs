@@ -4,7 +4,7 @@ use super::{GraphBuilder, NodeId, StoreDefinition, StoreKind};
 use crate::processor::{self, ValueFn};
 
 impl GraphBuilder {
-    /// Keeps what `parent` forwards as the rows of a table, in `store`. The node has the store's name.
+    /// Materializes the output of `parent` as a table in `store`. The node has the store's name.
     pub(crate) fn keep_table_in(&mut self, store: StoreDefinition, parent: NodeId) -> NodeId {
         let supplier = match store.kind {
             StoreKind::Versioned { .. } => processor::versioned_table_store(),
@@ -17,7 +17,7 @@ impl GraphBuilder {
         node
     }
 
-    /// `node` forwards the table that has `f` of each row of `parent`.
+    /// Defines the view of `node` as `f` applied to each row of `parent`.
     pub(crate) fn derive_view(&mut self, node: NodeId, parent: NodeId, f: ValueFn) {
         if let Some(view) = self.view_of(parent) {
             self.set_view(node, view.mapped(f));

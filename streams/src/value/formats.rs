@@ -1,4 +1,4 @@
-//! Values in the formats that serde knows.
+//! Serde support for values.
 
 use super::{Map, Value, integer};
 use protocol::{Str, TextKind};
@@ -16,7 +16,7 @@ impl Serialize for Value {
             Value::Int(value) => serializer.serialize_i64(*value),
             Value::Double(value) if value.is_finite() => serializer.serialize_f64(*value),
             Value::Double(value) => Err(ser::Error::custom(format!("{value} is not JSON"))),
-            // As other numbers of JSON are: exact up to 64 bits.
+            // Exact up to 64 bits, like other JSON numbers.
             Value::String(text) if text.kind() == TextKind::Number => match text.parse() {
                 Ok(value) => serializer.serialize_u64(value),
                 Err(_) => serializer.serialize_f64(integer::to_f64(text)),

@@ -1,10 +1,10 @@
-//! Integers of JSON that no 64 bits hold: text whose kind says that it is the digits of a number.
+//! JSON integers beyond 64 bits, represented as tagged digit strings.
 
 use super::Value;
 use protocol::{Str, TextKind};
 use std::cmp::Ordering;
 
-/// The value of an integer that is written as JSON has it.
+/// Parses a JSON integer.
 pub(crate) fn read(digits: &str) -> Value {
     match digits.parse() {
         Ok(int) => Value::Int(int),
@@ -12,16 +12,16 @@ pub(crate) fn read(digits: &str) -> Value {
     }
 }
 
-/// The nearest double, with which expressions calculate; infinity for more than 308 digits.
+/// Returns the nearest double for arithmetic, or infinity beyond 308 digits.
 pub(crate) fn to_f64(digits: &Str) -> f64 {
     digits.parse().unwrap_or(f64::NAN)
 }
 
-/// The order of a long integer and another value; `None` when that is no number.
+/// Compares a long integer with `other`. Returns `None` if `other` is not a number.
 pub(crate) fn order(digits: &Str, other: &Value) -> Option<Ordering> {
     match other {
         Value::String(other) if other.kind() == TextKind::Number => Some(by_digits(digits, other)),
-        // The other one is beyond what an int can be.
+        // A long integer is always outside the int range.
         Value::Int(_) if digits.starts_with('-') => Some(Ordering::Less),
         Value::Int(_) => Some(Ordering::Greater),
         Value::Double(other) => to_f64(digits).partial_cmp(other),
@@ -29,7 +29,7 @@ pub(crate) fn order(digits: &Str, other: &Value) -> Option<Ordering> {
     }
 }
 
-/// Both without leading zeros.
+/// Neither argument may have leading zeros.
 fn by_digits(a: &str, b: &str) -> Ordering {
     let by_size = |a: &str, b: &str| a.len().cmp(&b.len()).then_with(|| a.cmp(b));
     match (a.strip_prefix('-'), b.strip_prefix('-')) {

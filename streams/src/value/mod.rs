@@ -1,5 +1,5 @@
-//! The value that flows between processors. Cloning is cheap: text and bytes share their buffer with
-//! the fetched batch, lists and maps are counted.
+//! The value type passed between processors. Cloning is cheap: strings and bytes share the fetched
+//! buffer, and lists and maps are reference counted.
 
 mod formats;
 pub(crate) mod integer;
@@ -25,7 +25,7 @@ pub enum Value {
     Bool(bool),
     Int(i64),
     Double(f64),
-    /// Text; or an integer of JSON that does not fit an `Int`, as its digits. [`Str::kind`] says which.
+    /// A string, or the digits of a JSON integer too large for `Int`. See [`Str::kind`].
     String(Str),
     Bytes(Bytes),
     List(Arc<Vec<Value>>),
@@ -46,7 +46,7 @@ impl Value {
         matches!(self, Value::Null)
     }
 
-    /// The type of this very value; an empty list is a list of `dyn`, as is a mixed one.
+    /// Returns the runtime type. Empty and mixed lists are lists of `dyn`.
     pub fn type_of(&self) -> Type {
         match self {
             Value::Null => Type::Null,
@@ -61,7 +61,7 @@ impl Value {
         }
     }
 
-    /// Whether both are one list or map in memory. Nothing changes it as long as there are two references to it.
+    /// Returns whether both are the same list or map instance, which is immutable while shared.
     pub(crate) fn is_same_object(&self, other: &Value) -> bool {
         match (self, other) {
             (Value::List(a), Value::List(b)) => Arc::ptr_eq(a, b),
@@ -70,7 +70,7 @@ impl Value {
         }
     }
 
-    /// Text that stands for nothing else.
+    /// Returns the string if it is plain, untagged text.
     pub(crate) fn as_text(&self) -> Option<&Str> {
         match self {
             Value::String(text) if text.kind() == TextKind::Text => Some(text),
@@ -78,7 +78,7 @@ impl Value {
         }
     }
 
-    /// What is calculated with: the nearest double of a long integer.
+    /// Returns the value for arithmetic, converting a long integer to the nearest double.
     pub(crate) fn operand(&self) -> Cow<'_, Value> {
         match self {
             Value::String(text) if text.kind() == TextKind::Number => {
@@ -88,7 +88,7 @@ impl Value {
         }
     }
 
-    /// With other values where `change` gives one, also within lists and maps; `None` if it gives none.
+    /// Recursively applies `change`. Returns `None` if nothing was replaced.
     pub(crate) fn replaced(&self, change: &dyn Fn(&Value) -> Option<Value>) -> Option<Value> {
         match self {
             Value::List(elements) => {
@@ -114,7 +114,7 @@ impl Value {
         }
     }
 
-    /// Equality as CEL has it: numbers compare by value across `int` and `double`.
+    /// Compares with CEL semantics, where `int` and `double` compare by value.
     pub fn equals(&self, other: &Value) -> bool {
         match (self, other) {
             (Value::String(a), b) | (b, Value::String(a)) if a.kind() == TextKind::Number => {
@@ -197,7 +197,7 @@ impl From<String> for Value {
     }
 }
 
-/// As JSON, for messages and test reports; bytes are shown as `b"…"`.
+/// Formats as JSON for messages and test reports. Bytes are shown as `b"…"`.
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

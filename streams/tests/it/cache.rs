@@ -30,7 +30,7 @@ async fn the_last_update_of_each_key_is_written_whatever_the_size_of_the_cache()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_merged_update_that_its_topic_refuses_is_a_failure_of_the_last_record_in_it() {
+async fn rejected_merged_update_fails_its_last_record() {
     for guarantee in GUARANTEES {
         let cluster = Cluster::start().await;
         cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
@@ -51,7 +51,7 @@ async fn a_merged_update_that_its_topic_refuses_is_a_failure_of_the_last_record_
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_app_gets_past_refused_updates_of_alternating_keys_in_transactions() {
+async fn transactions_recover_from_rejected_updates_of_alternating_keys() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     refuse_old_counts(&cluster).await;

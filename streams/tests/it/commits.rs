@@ -24,7 +24,7 @@ async fn the_time_of_a_commit_does_not_count_towards_the_next_interval() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_stops_at_its_next_commit_and_leaves_the_records_that_it_has_polled() {
+async fn worker_stops_at_next_commit_without_draining_polled_records() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("copies", 1)]).await;
     cluster.produce_lines(&["line"; LINES]).await;

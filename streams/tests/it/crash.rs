@@ -1,4 +1,4 @@
-//! `kill -9` of a worker, again and again, while lines come in.
+//! Repeated `kill -9` of a worker under load.
 
 use crate::support::{Cluster, wait_for, word_count, words};
 use client::TopicPartition;
@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-/// The example beside this test's binary, which cargo builds with it.
+/// Returns the path of an example that cargo built with this test.
 pub(crate) fn example(name: &str) -> PathBuf {
     let own = std::env::current_exe().unwrap();
     let target = own.parent().and_then(Path::parent).unwrap();
@@ -32,7 +32,7 @@ pub(crate) fn spawn_example(name: &str, bootstrap: &str, state_dir: &Path) -> Ch
         .unwrap()
 }
 
-/// Kills after each of the given times, then checks the counts. A volume is lost when `lose` says so.
+/// Kills the worker after each given time, then checks the counts. `lose` selects volume losses.
 async fn survive(lives_ms: &[u64], lose: impl Fn(usize) -> bool) {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 2), ("word-counts", 2)]).await;
@@ -66,7 +66,7 @@ async fn survive(lives_ms: &[u64], lose: impl Fn(usize) -> bool) {
     let (latest, written) = cluster.latest("word-counts").await;
     let expected = words(&lines);
     assert_eq!(latest, expected, "of {written} updates");
-    // At-least-once remains for the updates themselves.
+    // The updates themselves are still at-least-once.
     assert!(written as i64 >= expected.values().sum::<i64>());
     worker.shutdown().await;
     cluster.shutdown().await;
@@ -88,7 +88,7 @@ pub(crate) fn signal(child: &Child, name: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn counts_are_exact_after_a_worker_slept_through_its_session() {
+async fn counts_are_exact_after_pause_exceeds_session_timeout() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 2), ("word-counts", 2)]).await;
     let dirs = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
@@ -101,14 +101,14 @@ async fn counts_are_exact_after_a_worker_slept_through_its_session() {
         cluster.produce_lines(&lines.iter().map(String::as_str).collect::<Vec<_>>()).await;
         all.extend(lines);
         match round {
-            // In the middle of its work; the group gives its partitions away after ten seconds.
+            // Pause mid-processing. The group reassigns the partitions after ten seconds.
             10 => {
                 signal(&sleeper, "-STOP");
                 other = Some(cluster.worker("word-count", &word_count(), dirs[1].path()).await);
             }
             11 => {
                 let other = other.as_ref().unwrap();
-                // The sleeper may have committed all but this round's records.
+                // The paused worker may have committed all but this round's records.
                 wait_for(other, |status| status.tasks.len() == 4 && status.processed > 0).await;
             }
             12 => signal(&sleeper, "-CONT"),
@@ -116,10 +116,11 @@ async fn counts_are_exact_after_a_worker_slept_through_its_session() {
         }
     }
     let other = other.unwrap();
-    // The sleeper has its share of the partitions again.
+    // The resumed worker has its share of the partitions again.
     wait_for(&other, |status| status.tasks.len() == 2).await;
-    // What it had handed to its connection when it was stopped may arrive behind newer results: without transactions only the
-    // next update of the word replaces that. The sleeper takes part in the first of these after all its old results.
+    // Without transactions, writes in flight during the pause may arrive after newer results, until
+    // the word's next update replaces them. The resumed worker handles the first of these lines
+    // after all its old results.
     let every_word: Vec<String> =
         words(&all.iter().map(String::as_str).collect::<Vec<_>>()).into_keys().collect();
     for _ in 0..2 {
@@ -130,7 +131,7 @@ async fn counts_are_exact_after_a_worker_slept_through_its_session() {
     let lines: Vec<&str> = all.iter().map(String::as_str).collect();
     assert_eq!(cluster.latest("word-counts").await.0, words(&lines));
     other.shutdown().await;
-    // What the sleeper has on its disk is no reason to count wrong either.
+    // The paused worker's local state must not corrupt the counts either.
     sleeper.kill().unwrap();
     sleeper.wait().unwrap();
     cluster.produce_lines(&["every river"]).await;
@@ -142,18 +143,18 @@ async fn counts_are_exact_after_a_worker_slept_through_its_session() {
     cluster.shutdown().await;
 }
 
-/// Lets the process make no file longer than so many bytes, as on a full volume.
+/// Limits the process's file size to simulate a full volume.
 fn limit_files(child: &Child, bytes: &str) {
     let (pid, limit) = (child.id().to_string(), format!("--fsize={bytes}:"));
     assert!(Command::new("prlimit").args(["--pid", &pid, &limit]).status().unwrap().success());
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_goes_on_once_the_state_can_be_written_again() {
+async fn worker_resumes_once_state_is_writable() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let dir = tempfile::tempdir().unwrap();
-    // Writes beyond the limit are to fail, not to end the process.
+    // Writes beyond the limit must fail without killing the process.
     let mut child = Command::new("sh")
         .args(["-c", "trap '' XFSZ; exec \"$0\" \"$@\""])
         .arg(example("word_count"))
@@ -176,7 +177,7 @@ async fn a_worker_goes_on_once_the_state_can_be_written_again() {
     let before = member().await;
     limit_files(&child, "1");
     cluster.produce_lines(&["two three"]).await;
-    // It joins the group again when it could not write the state.
+    // The worker rejoins the group after a failed state write.
     while member().await.is_none_or(|id| before.as_ref() == Some(&id)) {
         tokio::time::sleep(Duration::from_millis(50)).await;
     }

@@ -1,10 +1,10 @@
-//! Another engine than the state directory's.
+//! Custom state engines.
 
 use crate::support::{Cluster, word_count, word_count_with, words};
 use streams::{MemoryStores, StateEngine};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn counts_go_on_when_state_moves_from_disk_to_memory_and_back() {
+async fn counts_survive_moving_state_to_memory_and_back() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let (dir, mut lines) = (tempfile::tempdir().unwrap(), Vec::new());

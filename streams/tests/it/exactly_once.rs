@@ -33,15 +33,14 @@ async fn counted_once(cluster: &Cluster, topic: &str) -> BTreeMap<String, i64> {
     counts
 }
 
-/// The offsets that a topic of two partitions has, whether they are committed or not.
+/// Returns the total offsets of a two-partition topic, including uncommitted ones.
 async fn written(cluster: &Cluster, topic: &'static str) -> i64 {
     let asked = [0, 1].map(|partition| (TopicPartition::new(topic, partition), OffsetSpec::Latest));
     cluster.admin.list_offsets(&asked).await.into_iter().map(|(_, end)| end.unwrap().offset).sum()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_join_and_a_windowed_count_are_exact_after_kills_lost_state_and_a_restart_of_the_broker()
-{
+async fn join_and_windowed_count_survive_kills_state_loss_and_broker_restart() {
     const ROUNDS: i64 = 4;
     const CLICKS: i64 = 120;
     let mut cluster = Cluster::start().await;
@@ -61,7 +60,7 @@ async fn a_join_and_a_windowed_count_are_exact_after_kills_lost_state_and_a_rest
         let mut worker = start(&cluster);
         let click = |i| record("clicks", user(i), format!("page{i:05}"), time_ms(i));
         cluster.produce((round * CLICKS..(round + 1) * CLICKS).map(click).collect()).await;
-        // More than markers: it has sent results, and has hardly had the time to commit them.
+        // Wait for more than markers, so that results are sent but probably not committed.
         while written(&cluster, watched).await < before + 10 {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
@@ -71,7 +70,7 @@ async fn a_join_and_a_windowed_count_are_exact_after_kills_lost_state_and_a_rest
         worker.kill().unwrap();
         worker.wait().unwrap();
         if round % 2 == 1 {
-            // The worker's name stays, or the group would wait for the end of its session.
+            // Keep the worker's name to avoid waiting for the session timeout.
             std::fs::remove_dir_all(dir.path().join("state")).unwrap();
         }
     }
@@ -174,7 +173,7 @@ async fn a_restoration_waits_for_an_open_transaction_and_takes_only_what_is_comm
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_transaction_is_made_again_without_a_result_or_letter_that_its_topic_refuses() {
+async fn retries_transaction_without_rejected_result_or_dead_letter() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1), ("app-dead-letters", 1)]).await;
     for topic in ["word-counts", "app-dead-letters"] {

@@ -33,7 +33,7 @@ async fn a_global_table_is_complete_before_the_first_event_and_follows_its_topic
     while priced(&worker).await != [7, 5999] {}
     worker.shutdown().await;
 
-    // The removal of a row is deleted from the topic while the worker is away.
+    // A tombstone is deleted from the topic while the worker is offline.
     cluster.produce(vec![ProducerRecord { value: None, ..price(5999, 0) }]).await;
     let partitions = [0, 1, 2].map(|p| (TopicPartition::new("prices", p), OffsetSpec::Latest));
     let ends = cluster.admin.list_offsets(&partitions).await.into_iter();

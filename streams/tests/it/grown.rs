@@ -7,7 +7,7 @@ use streams::WorkerState;
 const LINES: [&str; 3] = ["one two three", "two three", "three"];
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_grouped_app_goes_on_after_its_input_topic_was_grown() {
+async fn grouped_app_continues_after_input_gains_partitions() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let (topology, dir) = (word_count(), tempfile::tempdir().unwrap());

@@ -1,4 +1,4 @@
-//! The guarantee of an app that has state and has chosen none.
+//! The default processing guarantee of a stateful app.
 
 use crate::support::{Cluster, NEVER_MS, wait_for, word_count, words};
 use client::{
@@ -55,7 +55,7 @@ async fn join_as_first_release(cluster: &Cluster) -> Consumer {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn it_uses_transactions_where_the_brokers_have_them_and_runs_where_they_have_none() {
+async fn uses_transactions_only_if_brokers_support_them() {
     for guarantee in [ExactlyOnceV2, AtLeastOnce] {
         let cluster = Cluster::start().await;
         if guarantee == AtLeastOnce {
@@ -74,7 +74,7 @@ async fn it_uses_transactions_where_the_brokers_have_them_and_runs_where_they_ha
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn it_does_without_transactions_until_the_last_worker_of_the_first_release_has_left() {
+async fn defers_transactions_until_last_first_release_worker_leaves() {
     let cluster = Cluster::start_with(&[("group.min.session.timeout.ms", "1000")]).await;
     cluster.create(&[("lines", 1), ("word-counts", 1), ("other", 1)]).await;
     let old = join_as_first_release(&cluster).await;
@@ -107,7 +107,7 @@ async fn it_does_without_transactions_until_the_last_worker_of_the_first_release
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn it_runs_where_the_brokers_give_no_coordinator_or_no_producer_id() {
+async fn runs_without_coordinator_or_producer_id() {
     for config in
         [("transaction.state.log.replication.factor", "3"), ("transaction.max.timeout.ms", "1000")]
     {
@@ -125,7 +125,7 @@ async fn it_runs_where_the_brokers_give_no_coordinator_or_no_producer_id() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn it_gets_past_a_step_that_takes_longer_than_the_first_timeout_of_a_transaction() {
+async fn survives_step_slower_than_initial_transaction_timeout() {
     let often = ("transaction.abort.timed.out.transaction.cleanup.interval.ms", "100");
     let cluster = Cluster::start_with(&[often]).await;
     cluster.create(&[("lines", 2), ("word-counts", 1)]).await;

@@ -36,7 +36,7 @@ async fn each_kind_of_failure_stops_the_worker_until_it_is_skipped(guarantee: Gu
     cluster.admin.alter_topic_configs("copies", compacted).await.unwrap();
     let number = |n: i64| ProducerRecord::new("numbers", n.to_be_bytes().to_vec());
     let unreadable = ProducerRecord::new("numbers", "x");
-    // A compacted topic refuses a record without a key.
+    // A compacted topic rejects a record without a key.
     let records = [
         number(1).with_key("first"),
         unreadable,

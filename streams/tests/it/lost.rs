@@ -1,17 +1,18 @@
-//! Partitions whose only log is lost: they begin again at offset 0, under the same topic id.
+//! Partitions that lose their only log and restart at offset 0 with the same topic id.
 
 use crate::support::{Cluster, wait_for, word_count, words};
 use client::ProducerRecord;
 use std::path::Path;
 use streams::WorkerState;
 
-// Each more than before: a consumer group that has committed an offset behind a log's end counts as caught up.
+// Each input is longer than the last: a group whose committed offset is past the log end counts as
+// caught up.
 const FIRST: [&str; 3] = ["one", "two three", "three"];
 const THEN: [&str; 5] = ["one", "two", "four four", "five", "two"];
 const LATER: [&str; 7] = ["six", "one", "six", "three", "two", "five five", "one"];
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_written_at_the_offsets_of_lost_records_is_counted() {
+async fn counts_new_records_at_offsets_of_lost_records() {
     let mut cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let dir = tempfile::tempdir().unwrap();
@@ -25,7 +26,7 @@ async fn what_is_written_at_the_offsets_of_lost_records_is_counted() {
     assert_eq!(cluster.latest("word-counts").await.0, words(&lines));
     worker.shutdown().await;
 
-    // While the worker is away.
+    // While the worker is stopped.
     cluster.restart_without(&["lines-0"]).await;
     cluster.produce_lines(&LATER).await;
     let worker = cluster.worker("app", &word_count(), dir.path()).await;
@@ -50,7 +51,7 @@ async fn a_lost_changelog_is_written_again_from_the_local_state() {
     assert_eq!(cluster.latest("word-counts").await.0, words(&[&FIRST[..], &THEN].concat()));
     worker.shutdown().await;
 
-    // The changelog is whole again: another volume is filled from it.
+    // The changelog is complete again, so a new volume can be restored from it.
     let other = tempfile::tempdir().unwrap();
     let worker = cluster.worker("app", &word_count(), other.path()).await;
     cluster.produce_lines(&LATER).await;
@@ -82,13 +83,13 @@ async fn a_lost_changelog_is_written_again_only_once() {
     cluster.shutdown().await;
 }
 
-/// Makes the folder that of the same member of the group, which need not wait for the end of the other's session.
+/// Copies the member identity, so the new worker need not wait for the old session to expire.
 fn take_over(from: &Path, to: &Path) {
     std::fs::copy(from.join("process-id"), to.join("process-id")).unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_older_local_state_is_not_mixed_with_a_changelog_that_has_begun_again() {
+async fn stale_state_is_not_mixed_with_restarted_changelog() {
     let mut cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let (older, newer) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
@@ -121,7 +122,7 @@ async fn an_older_local_state_is_not_mixed_with_a_changelog_that_has_begun_again
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_changelog_that_is_lost_while_it_is_read_is_not_waited_for() {
+async fn restoration_does_not_wait_for_lost_changelog() {
     let mut cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let dir = tempfile::tempdir().unwrap();
@@ -130,7 +131,7 @@ async fn a_changelog_that_is_lost_while_it_is_read_is_not_waited_for() {
     worker.caught_up().await.unwrap();
     worker.shutdown().await;
 
-    // So much that a new volume is still being filled when the changelog is lost.
+    // Enough data that restoration is still running when the changelog is lost.
     let row = |i: usize| {
         ProducerRecord::new("app-counts-changelog", 1_i64.to_be_bytes().to_vec())
             .with_key(format!("row{i}"))

@@ -1,4 +1,4 @@
-//! Local state that a worker finds when its task comes back.
+//! Stale local state of a task that is reassigned to its former worker.
 
 use crate::support::{Cluster, word_count, words};
 use client::ConfigOp;
@@ -6,7 +6,7 @@ use std::path::Path;
 
 const CHANGELOG: &str = "app-counts-changelog";
 
-/// Counts `line` in a worker of its own, and returns how many changelog records that has read.
+/// Counts `line` in a new worker and returns the number of changelog records it read.
 async fn count(cluster: &Cluster, state_dir: &Path, line: &str) -> u64 {
     cluster.produce_lines(&[line]).await;
     let worker = cluster.worker("app", &word_count(), state_dir).await;
@@ -17,7 +17,7 @@ async fn count(cluster: &Cluster, state_dir: &Path, line: &str) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn state_is_rebuilt_once_it_is_behind_for_longer_than_its_changelog_keeps_tombstones() {
+async fn rebuilds_state_that_lags_beyond_tombstone_retention() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let (first, second) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());

@@ -1,4 +1,4 @@
-//! Partitioners of one's own, and the check of an app against its topics.
+//! Custom partitioners, and validation of an app against its topics.
 
 use crate::support::{Cluster, word_count};
 use std::num::NonZeroU16;
@@ -27,7 +27,7 @@ async fn partitioners_get_the_numbers_of_partitions_and_may_choose_several() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_edit_is_checked_against_the_internal_topics_that_are_there() {
+async fn validates_edit_against_existing_internal_topics() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 2), ("app-counts-changelog", 1)]).await;
     let builder = StreamsBuilder::new();

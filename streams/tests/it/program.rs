@@ -16,7 +16,7 @@ fn program(cluster: &Cluster, command: &str) -> Command {
     program
 }
 
-/// Asks until the answer has `text`.
+/// Polls until the response contains `text`.
 async fn wait_for_answer(url: &str, text: &str) {
     let client = transport::http::plain().build().unwrap();
     loop {
@@ -60,7 +60,7 @@ async fn the_template_runs_with_the_operators_flags_and_can_be_reset() {
         assert_eq!(cluster.latest("anagram-counts").await.0["eilnst"], 2);
 
         remove_members(&cluster).await;
-        // What the dry run has listed is still there for the reset.
+        // The dry run must not delete anything it lists.
         for flags in [&["--dry-run"][..], &[]] {
             let output = program(&cluster, "reset").args(flags).output().await.unwrap();
             let listed = String::from_utf8_lossy(&output.stdout);

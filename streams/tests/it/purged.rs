@@ -1,4 +1,4 @@
-//! Repartition topics keep no records that were read.
+//! Consumed records are purged from repartition topics.
 
 use crate::support::{Cluster, word_count_with, words};
 use client::{OffsetSpec, TopicPartition};
@@ -7,7 +7,7 @@ use streams::Guarantee;
 
 const LINES: [&str; 3] = ["Hello Kafka Streams", "All streams lead to Kafka", "Join Kafka Summit"];
 
-/// How many records there are in each of two partitions, and how many there were.
+/// Returns the retained and total record counts of both partitions.
 async fn records(cluster: &Cluster, topic: &str) -> Vec<(i64, i64)> {
     let mut counts = Vec::new();
     for partition in 0..2 {
@@ -23,14 +23,14 @@ async fn records(cluster: &Cluster, topic: &str) -> Vec<(i64, i64)> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_read_of_a_repartition_topic_is_deleted() {
+async fn purges_consumed_repartition_records() {
     let mut cluster = Cluster::start().await;
     cluster.create(&[("lines", 2), ("word-counts", 2)]).await;
-    // No marker of a transaction takes an offset.
+    // Avoid transaction markers, which occupy offsets.
     let topology = word_count_with(|topology| topology.with_guarantee(Guarantee::AtLeastOnce));
     for round in 1..=3 {
         cluster.produce_lines(&LINES).await;
-        // The state comes out of the changelog each time.
+        // Restore from the changelog each time.
         let dir = tempfile::tempdir().unwrap();
         let worker = cluster.worker("app", &topology, dir.path()).await;
         worker.caught_up().await.unwrap();

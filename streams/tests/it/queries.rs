@@ -52,7 +52,7 @@ pub(crate) async fn answer<K: Datum + Clone, V: Datum>(
     }
 }
 
-/// The values of all pages, each of one row.
+/// Returns all values, fetching one row per page.
 async fn values<K: Datum + Clone>(worker: &WorkerHandle, store: &str, query: Query<K>) -> Vec<i64> {
     let (mut values, mut query) = (Vec::new(), query.with_limit(1));
     loop {
@@ -81,7 +81,8 @@ fn every_kind_of_store() -> Arc<Topology> {
     Arc::new(stores.into_iter().try_fold(topology, Topology::with_queryable_store).unwrap())
 }
 
-/// Two workers with a partition each. The keys `a` to `f` have had 1, 2 and 4 times their number; `stray` is in the wrong partition.
+/// Starts two workers with one partition each. Keys `a` to `f` have received 1, 2 and 4 times their
+/// number. `stray` is in the wrong partition.
 async fn two_workers(cluster: &Cluster) -> [(WorkerHandle, TempDir); 2] {
     cluster.create(&[("events", 2), ("prices", 2)]).await;
     let event = |key: &str, value: i64, time_ms| ProducerRecord {
@@ -181,7 +182,7 @@ async fn check_http(addr: SocketAddr) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_worker_answers_for_all_partitions_or_not_at_all() {
+async fn queries_never_return_partial_results() {
     let cluster = Cluster::start().await;
     let [(first, _dir), (second, _other_dir)] = two_workers(&cluster).await;
     for worker in [&first, &second] {
@@ -190,7 +191,7 @@ async fn every_worker_answers_for_all_partitions_or_not_at_all() {
     }
     let addr = second.query_addr().unwrap();
     second.shutdown().await;
-    // A static member keeps its partitions for a while; after that the answer is whole.
+    // A static member keeps its partitions for a while. After that the result is complete.
     let (status, body) = get(first.query_addr().unwrap(), "/stores/sums/range").await;
     assert!(status == 503 || body["rows"].as_array().unwrap().len() == 7, "{body}");
     // The test does not wait for its session timeout.
@@ -203,7 +204,7 @@ async fn every_worker_answers_for_all_partitions_or_not_at_all() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_app_of_the_manual_gives_its_answer() {
+async fn manual_example_returns_documented_result() {
     let page = include_str!("../../../docs/guides/process/queries.md");
     let block = |start: &str| page.split_once(start).unwrap().1.split_once("```").unwrap().0;
     let spec = serde_saphyr::from_str(block("```yaml")).unwrap();
@@ -221,9 +222,9 @@ async fn the_app_of_the_manual_gives_its_answer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_query_is_refused_until_the_task_runs_and_sees_only_what_is_committed() {
+async fn query_requires_running_task_and_reads_committed_state() {
     let cluster = Cluster::start().await;
-    // An app with state that chooses no guarantee commits every 100 ms.
+    // With the default guarantee, a stateful app commits every 100 ms.
     let topology = word_count_with(|topology| {
         topology.with_guarantee(Guarantee::AtLeastOnce).with_queryable_store("counts").unwrap()
     });

@@ -1,4 +1,4 @@
-//! Records that a topic refuses, among others that it takes.
+//! Topics that reject some records and accept others.
 
 use crate::support::{Cluster, wait_for, word_count, words};
 use client::{ConfigOp, Producer, ProducerConfig, ProducerRecord};
@@ -12,7 +12,7 @@ const LINES: usize = 4_000;
 
 const HOUR_MS: i64 = 3_600_000;
 
-/// Lets `topic` take timestamps that are so many milliseconds in the future.
+/// Lets `topic` accept timestamps up to `ms` in the future.
 async fn take_early(cluster: &Cluster, topic: &str, ms: i64) {
     let limit = ConfigOp::Set(ms.to_string());
     let change = vec![("message.timestamp.after.max.ms".to_owned(), limit)];
@@ -25,7 +25,7 @@ fn tomorrow() -> i64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_refused_result_is_left_out_alone() {
+async fn skips_only_the_rejected_result() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let timestamps = async |topic: &str, limit: i64| take_early(&cluster, topic, limit).await;
@@ -43,7 +43,7 @@ async fn a_refused_result_is_left_out_alone() {
         cluster.produce(records).await;
         worker.caught_up().await.unwrap();
     };
-    // The app has raised the limit of its internal topics; `word-counts` does not take the count.
+    // The app raised the limit of its internal topics, but `word-counts` rejects the count.
     produce("counted").await;
     timestamps("app-by-word-repartition", HOUR_MS).await;
     produce("refused").await;
@@ -58,7 +58,7 @@ async fn a_refused_result_is_left_out_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_commit_with_a_refused_change_of_the_state_does_not_count() {
+async fn discards_commit_with_rejected_changelog_record() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     take_early(&cluster, "lines", i64::MAX).await;
@@ -67,7 +67,7 @@ async fn a_commit_with_a_refused_change_of_the_state_does_not_count() {
     let worker = cluster.worker("app", &topology, dir.path()).await;
     worker.caught_up().await.unwrap();
     take_early(&cluster, "app-counts-changelog", HOUR_MS).await;
-    // The changes of a commit are in the order of their keys: the refused one is neither the first nor the last.
+    // Changes are written in key order, so the rejected one is in the middle.
     let early = ProducerRecord { timestamp_ms: Some(tomorrow()), ..line("early") };
     cluster.produce(vec![line("a b c"), early.clone(), line("x y z")]).await;
     wait_for(&worker, |status| status.state == WorkerState::Error).await;
@@ -75,7 +75,7 @@ async fn a_commit_with_a_refused_change_of_the_state_does_not_count() {
     assert!(message.contains("cannot be written to its changelog"), "{message}");
     worker.shutdown().await;
 
-    // The next start raises the topic's limit. It must not take the commit for complete.
+    // The next start raises the topic's limit. It must not treat the commit as complete.
     let worker = cluster.worker("app", &topology, dir.path()).await;
     cluster.produce(vec![early]).await;
     worker.caught_up().await.unwrap();
@@ -89,7 +89,7 @@ fn line(text: &'static str) -> ProducerRecord {
     ProducerRecord::new("lines", text)
 }
 
-/// Lets `topic` take records of so many bytes.
+/// Sets the maximum record size of `topic`.
 async fn take_large(cluster: &Cluster, topic: &str, bytes: usize) {
     let limit = ConfigOp::Set(bytes.to_string());
     let change = vec![("max.message.bytes".to_owned(), limit)];
@@ -100,7 +100,7 @@ fn random(bytes: usize) -> String {
     (0..bytes).map(|_| fastrand::alphanumeric()).collect()
 }
 
-/// An app that makes numbers of the texts in `lines`.
+/// Builds an app that parses `lines` as numbers.
 fn numbers() -> Arc<Topology> {
     let spec = serde_json::json!({
         "sources": [{ "name": "lines", "topic": "lines", "key": "string", "value": "string" }],
@@ -114,7 +114,7 @@ fn numbers() -> Arc<Topology> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_dead_letter_is_written_whatever_was_in_the_record() {
+async fn writes_dead_letter_regardless_of_record_content() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("numbers", 1), ("app-dead-letters", 1)]).await;
     take_large(&cluster, "lines", 5_000_000).await;
@@ -151,7 +151,7 @@ async fn a_dead_letter_is_written_whatever_was_in_the_record() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_compacted_topic_takes_the_dead_letters_of_records_without_a_key() {
+async fn compacted_topic_accepts_dead_letters_of_keyless_records() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("numbers", 1), ("app-dead-letters", 1)]).await;
     take_large(&cluster, "lines", 5_000_000).await;

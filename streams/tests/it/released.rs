@@ -1,4 +1,5 @@
-//! Public items as programs use them. They build structs by literals, so a new field must not compile here.
+//! Public API compatibility. Users write struct literals, so adding a field must fail to compile
+//! here.
 
 #![allow(deprecated)]
 

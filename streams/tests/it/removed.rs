@@ -1,4 +1,4 @@
-//! A worker that its group removes while it works.
+//! A running worker that is removed from its group.
 
 use crate::support::{Cluster, word_count_with, words};
 use client::{Connection, ConnectionConfig};
@@ -39,7 +39,7 @@ async fn joins_again_and_counts_on(guarantee: Guarantee) -> u64 {
     worker.caught_up().await.unwrap();
     let removed = member(&cluster).await.unwrap();
     remove(&cluster, &removed).await;
-    // It works on until the group refuses a heartbeat.
+    // The worker continues until a heartbeat is rejected.
     while member(&cluster).await.is_none() {
         lines.push("two three");
         cluster.produce_lines(&["two three"]).await;
@@ -54,11 +54,11 @@ async fn joins_again_and_counts_on(guarantee: Guarantee) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn it_joins_again_and_counts_on() {
+async fn rejoins_and_continues_counting() {
     assert_eq!(joins_again_and_counts_on(Guarantee::AtLeastOnce).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn with_transactions_it_begins_again_at_its_last_commit() {
+async fn resumes_from_last_commit_with_transactions() {
     joins_again_and_counts_on(Guarantee::ExactlyOnceV2).await;
 }

@@ -15,7 +15,7 @@ fn count(partitions: u16) -> Arc<Topology> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_steps_behind_it_have_that_many_tasks_and_another_number_is_refused() {
+async fn partition_count_sets_downstream_tasks_and_cannot_change() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let (lines, dir) = (["one", "two", "three", "two"], tempfile::tempdir().unwrap());

@@ -1,5 +1,5 @@
-//! Two workers with one `process-id`, as a copied state directory has it: the second takes the place of the first in the
-//! group, which joins under another name and does not take it back.
+//! Two workers that share a `process-id` through a copied state directory. The second fences the
+//! first, which rejoins under a new name instead of fencing it back.
 
 use crate::support::{Cluster, wait_for, word_count, words};
 use std::time::Duration;
@@ -29,7 +29,7 @@ async fn a_worker_whose_name_is_taken_joins_under_another_one() {
     old.caught_up().await.unwrap();
     assert_eq!((old.status().restarts, new.status().restarts), (1, 0));
     assert_eq!(cluster.latest("word-counts").await.0, words(&["one", "two", "two"]));
-    // When the copy is stopped, the other one goes on alone.
+    // When the copy stops, the original continues alone.
     new.shutdown().await;
     cluster.produce_lines(&["three"]).await;
     tokio::time::timeout(PATIENCE, old.caught_up()).await.unwrap().unwrap();
@@ -40,7 +40,7 @@ async fn a_worker_whose_name_is_taken_joins_under_another_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_whose_place_is_taken_does_not_take_it_back_when_a_commit_fails() {
+async fn fenced_worker_does_not_reclaim_its_name_after_failed_commit() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let (first, copy) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());

@@ -1,4 +1,4 @@
-//! The reset of an app.
+//! Application reset.
 
 use crate::removed::remove;
 use crate::support::{Cluster, wait_for, word_count, words};
@@ -23,10 +23,10 @@ async fn has_topic(cluster: &Cluster, name: &str) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn input_is_counted_again_and_local_state_does_not_come_back() {
+async fn reprocesses_input_and_discards_local_state() {
     in_time(async {
         let cluster = Cluster::start().await;
-        // The last one is of the app `app-2`.
+        // The last topic belongs to `app-2`.
         cluster.create(&[("lines", 2), ("word-counts", 1), ("app-2-counts-changelog", 1)]).await;
         let (dir, topology, lines) = (tempfile::tempdir().unwrap(), word_count(), ["a b", "b"]);
         let plan = async || Reset::plan(&cluster.admin, "app", &[&topology]).await;
@@ -61,7 +61,7 @@ async fn input_is_counted_again_and_local_state_does_not_come_back() {
     .await;
 }
 
-/// As a worker that was cut off from its group while the app was reset and started again.
+/// Simulates a worker that was disconnected while the app was reset and restarted.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_worker_that_joins_again_does_not_write_its_state_to_a_new_changelog() {
     in_time(async {

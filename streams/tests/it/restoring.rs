@@ -1,4 +1,4 @@
-//! A task that is being restored holds up neither other tasks nor the group.
+//! A restoring task blocks neither other tasks nor the group.
 
 use crate::support::{Cluster, wait_for, word_count_with};
 use client::{ProducerConfig, ProducerRecord, TransactionConfig, TransactionalProducer};

@@ -15,7 +15,7 @@ async fn get(worker: &WorkerHandle, path: &str) -> String {
     response.split_once("\r\n\r\n").unwrap().1.to_owned()
 }
 
-/// Waits until the worker's one standby task has read all of its changelog; returns how many records that has.
+/// Waits for the only standby task to catch up, and returns its changelog's record count.
 async fn wait_for_copy(cluster: &Cluster, worker: &WorkerHandle) -> u64 {
     let (changelog, began) = (cluster.read("app-counts-changelog").await, Instant::now());
     loop {
@@ -64,12 +64,12 @@ async fn a_promoted_standby_task_restores_only_the_tail() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn it_does_so_with_transactions_too() {
+async fn promoted_standby_restores_only_the_tail_with_transactions() {
     promote(Guarantee::ExactlyOnceV2).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_app_runs_with_more_standby_replicas_than_the_brokers_allow_and_says_so() {
+async fn runs_and_warns_when_standby_replicas_exceed_broker_limit() {
     let (cluster, dir) = (cluster(ENDLESS_MS).await, tempfile::tempdir().unwrap());
     let topology = word_count_with(|of| of.with_standby_replicas(9));
     let worker = cluster.worker("app", &topology, dir.path()).await;
@@ -80,13 +80,14 @@ async fn an_app_runs_with_more_standby_replicas_than_the_brokers_allow_and_says_
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_state_that_was_restored_as_tables_is_there_after_a_restart() {
+async fn state_restored_as_tables_survives_restart() {
     let cluster = cluster(ENDLESS_MS).await;
     let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let lines: Vec<String> = (0..300).map(|i| format!("{i:010000}")).collect();
     for (dir, restores) in [(&dirs[0], false), (&dirs[1], true), (&dirs[1], false)] {
         cluster.produce_lines(&lines.iter().map(String::as_str).collect::<Vec<_>>()).await;
-        // A worker with another state directory would wait for the session of this one in a classic group.
+        // A worker with another state directory would wait for the session of this one in a classic
+        // group.
         let topology =
             word_count_with(|of| of.with_group_protocol(streams::GroupProtocol::Streams));
         let worker = cluster.worker("app", &topology, dir.path()).await;
@@ -100,7 +101,7 @@ async fn a_state_that_was_restored_as_tables_is_there_after_a_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_standby_copy_is_not_mixed_with_a_changelog_that_has_begun_again() {
+async fn standby_state_is_not_mixed_with_restarted_changelog() {
     let mut cluster = cluster(ENDLESS_MS).await;
     let topology = word_count_with(|of| of.with_standby_replicas(1));
     let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
@@ -114,7 +115,8 @@ async fn a_standby_copy_is_not_mixed_with_a_changelog_that_has_begun_again() {
     }
     wait_for_copy(&cluster, &second).await;
 
-    // The first worker writes the state of its task again, at offsets that the standby task has passed.
+    // The first worker writes the state of its task again, at offsets that the standby task has
+    // passed.
     let copied = second.standby_tasks()[0].id.replace("1_", "app-counts-changelog-");
     cluster.restart_without(&[&copied]).await;
     produce(&cluster).await;

@@ -20,7 +20,8 @@ const PATIENCE: Duration = Duration::from_secs(120);
 /// A session that is longer than any test.
 pub(crate) const ENDLESS_MS: &str = "3600000";
 
-/// A cluster whose streams groups rebalance at once, with two partitions of `lines`: a word count has four tasks.
+/// Starts a cluster with no rebalance delay. `lines` has two partitions, so a word count has four
+/// tasks.
 pub(crate) async fn cluster(session_ms: &str) -> Cluster {
     let cluster = Cluster::start_with(&[
         ("group.streams.min.heartbeat.interval.ms", "50"),
@@ -59,7 +60,8 @@ pub(crate) async fn produce(cluster: &Cluster) {
     cluster.produce(vec![record(0), record(1)]).await;
 }
 
-/// Asserts that the counts are those of `lines`; returns whether each word was counted in exactly one result.
+/// Asserts that the counts are those of `lines`; returns whether each word was counted in exactly
+/// one result.
 pub(crate) async fn assert_counts(cluster: &Cluster) -> bool {
     let lines = cluster.read("lines").await;
     let text = lines.iter().map(|line| str::from_utf8(line.value.as_ref().unwrap()).unwrap());
@@ -72,7 +74,7 @@ pub(crate) async fn assert_counts(cluster: &Cluster) -> bool {
     results.len() == written
 }
 
-/// Lines come in until `work` is done.
+/// Produces lines until `work` completes.
 async fn under_load<T>(cluster: &Cluster, work: impl Future<Output = T>) -> T {
     let is_done = std::cell::Cell::new(false);
     let load = async {
@@ -108,7 +110,8 @@ impl Drop for Process {
     }
 }
 
-/// The session never ends: a worker that stops must leave, and one that was killed must be removed by the next one in its directory.
+/// Sessions never expire here: a stopping worker must leave, and a killed one must be removed by
+/// its successor in the same directory.
 async fn join_leave_and_kill(guarantee: Guarantee) -> bool {
     let (cluster, topology) = (cluster(ENDLESS_MS).await, in_streams_group(guarantee));
     let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
@@ -144,7 +147,7 @@ async fn with_transactions_each_result_is_written_once_too() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_that_slept_through_its_session_loses_its_tasks_and_joins_again() {
+async fn worker_paused_past_session_timeout_loses_tasks_and_rejoins() {
     let (cluster, guarantee) = (cluster("2000").await, Guarantee::AtLeastOnce);
     let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let other = cluster.worker("word-count", &in_streams_group(guarantee), dirs[0].path()).await;
@@ -160,7 +163,8 @@ async fn a_worker_that_slept_through_its_session_loses_its_tasks_and_joins_again
         wait_for(&other, runs(2)).await;
     })
     .await;
-    // Old results of the sleeper may have arrived behind newer ones. It takes part in the first of these after all of them.
+    // Stale results of the paused worker may have arrived after newer ones. It processes the first
+    // round only after sending all of them.
     for _ in 0..2 {
         produce(&cluster).await;
         catch_up(&other).await;
@@ -206,7 +210,7 @@ async fn only_the_tasks_that_move_stop_and_queries_follow_them() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_that_cannot_go_on_leaves_the_group() {
+async fn failed_worker_leaves_the_group() {
     let (cluster, dir) = (cluster(ENDLESS_MS).await, tempfile::tempdir().unwrap());
     let stop = ErrorHandlers::new(ErrorHandler::Stop, ErrorHandler::Stop, ErrorHandler::Stop);
     let topology = word_count_with(|of| {
@@ -244,7 +248,7 @@ async fn an_app_changes_its_protocol_and_keeps_its_state_and_offsets() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_says_what_to_do_about_brokers_without_streams_groups() {
+async fn reports_remedy_when_brokers_lack_streams_groups() {
     let cluster =
         Cluster::start_with(&[("group.coordinator.rebalance.protocols", "classic")]).await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;

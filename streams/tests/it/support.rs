@@ -1,4 +1,4 @@
-//! A broker, topics, and what is in them.
+//! Test broker and topic helpers.
 
 use broker_testing::TestBroker;
 use bytes::Bytes;
@@ -15,7 +15,7 @@ use streams::{Serde, Topology, Value, Worker, WorkerConfig, WorkerHandle, Worker
 /// A commit interval that is longer than any test.
 pub(crate) const NEVER_MS: u64 = 3_600_000;
 
-/// A test that waits longer for a worker fails, and shows its status.
+/// Timeout for waiting on a worker. On expiry the test fails with the worker's status.
 const LONGEST_WAIT: Duration = Duration::from_secs(180);
 
 pub(crate) struct Cluster {
@@ -46,7 +46,7 @@ impl Cluster {
         self.restart_without(&[]).await;
     }
 
-    /// As `restart`, with the folders of some partitions removed, whose logs begin again.
+    /// Like `restart`, but deletes the log directories of `partitions`.
     pub(crate) async fn restart_without(&mut self, partitions: &[&str]) {
         self.broker.stop().await;
         for partition in partitions {
@@ -77,7 +77,7 @@ impl Cluster {
         self.produce(lines.iter().map(record).collect()).await;
     }
 
-    /// Everything that is committed in a topic: partition by partition, in order.
+    /// Returns all committed records of a topic, ordered by partition and offset.
     pub(crate) async fn read(&self, topic: &str) -> Vec<client::ConsumerRecord> {
         let described = self.admin.describe_topics(&[topic.to_owned()]).await.unwrap();
         let partitions: Vec<TopicPartition> = described[0]
@@ -107,7 +107,7 @@ impl Cluster {
         records
     }
 
-    /// The last value of every key, and how many records there are.
+    /// Returns the latest value of each key, and the record count.
     pub(crate) async fn latest(&self, topic: &str) -> (BTreeMap<String, i64>, usize) {
         let records = self.read(topic).await;
         let count = records.len();
@@ -156,7 +156,7 @@ impl Cluster {
     }
 }
 
-/// Waits until the worker's status is as wanted.
+/// Waits until the worker's status matches the predicate.
 pub(crate) async fn wait_for(
     worker: &WorkerHandle,
     wanted: impl Fn(&WorkerStatus) -> bool,

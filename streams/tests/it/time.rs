@@ -25,7 +25,7 @@ fn at(topic: &'static str, timestamp_ms: i64, value: String) -> ProducerRecord {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn inputs_are_processed_by_timestamp_also_beyond_a_full_queue_and_up_to_aborted_records() {
+async fn keeps_timestamp_order_with_full_queue_and_aborted_records() {
     const STEPS: i64 = 60;
     let cluster = Cluster::start().await;
     cluster.create(&[("prices", 1), ("orders", 1), ("priced", 1)]).await;
@@ -61,7 +61,7 @@ async fn inputs_are_processed_by_timestamp_also_beyond_a_full_queue_and_up_to_ab
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_status_names_joined_topics_whose_numbers_of_partitions_differ() {
+async fn status_reports_join_inputs_that_are_not_copartitioned() {
     let cluster = Cluster::start().await;
     cluster.create(&[("prices", 1), ("orders", 2), ("priced", 1)]).await;
     let dir = tempfile::tempdir().unwrap();
@@ -74,7 +74,7 @@ async fn the_status_names_joined_topics_whose_numbers_of_partitions_differ() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_foreign_key_join_runs_in_a_cycle_between_topics_of_different_widths() {
+async fn foreign_key_join_cycles_between_different_partition_counts() {
     let cluster = Cluster::start().await;
     cluster.create(&[("prices", 3), ("orders", 2), ("priced", 1)]).await;
     let builder = StreamsBuilder::new();
@@ -101,7 +101,7 @@ async fn a_foreign_key_join_runs_in_a_cycle_between_topics_of_different_widths()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_row_reaches_its_subscribers_in_pieces() {
+async fn row_update_reaches_subscribers_in_chunks() {
     let cluster = Cluster::start().await;
     cluster.create(&[("prices", 1), ("orders", 1), ("priced", 1)]).await;
     let builder = StreamsBuilder::new();
@@ -126,7 +126,7 @@ async fn a_row_reaches_its_subscribers_in_pieces() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_timestamp_far_ahead_fails_where_it_would_close_windows_and_nowhere_else() {
+async fn far_future_timestamp_fails_only_if_it_would_close_windows() {
     let cluster = Cluster::start().await;
     cluster.create(&[("orders", 1), ("prices", 1), ("in-windows", 1), ("in-all", 1)]).await;
     let any_time = ("message.timestamp.after.max.ms", client::ConfigOp::Set(i64::MAX.to_string()));
@@ -155,7 +155,7 @@ async fn a_timestamp_far_ahead_fails_where_it_would_close_windows_and_nowhere_el
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stream_that_is_joined_with_itself_through_two_repartition_topics_loses_nothing() {
+async fn self_join_through_two_repartition_topics_loses_nothing() {
     const PAYMENTS: i64 = 100;
     let cluster = Cluster::start().await;
     cluster.create(&[("payments", 1), ("chains", 1)]).await;
@@ -212,7 +212,7 @@ async fn a_timer_on_the_wall_clock_fires_without_input_and_makes_the_worker_use_
     let worker = cluster.worker_with_interval("app", &topology, dir.path(), NEVER_MS).await;
     assert_eq!(worker.guarantee(), Guarantee::AtLeastOnce);
     cluster.produce_lines(&["go"]).await;
-    // The interval was not chosen for transactions, whose longest is a minute.
+    // The configured interval is capped at one minute under transactions.
     let committed = wait_for(&worker, |status| status.emitted == 3);
     tokio::time::timeout(Duration::from_secs(40), committed).await.unwrap();
     assert_eq!(cluster.latest("ticks").await, ([("ticks".to_owned(), 3)].into(), 3));

@@ -1,11 +1,12 @@
-//! Topics that are deleted and created again under the same name, under an app that reads them.
+//! Topics that are deleted and recreated while an app reads them.
 
 use crate::support::{Cluster, NEVER_MS, copy, wait_for, word_count, words};
 use client::{OffsetSpec, TopicPartition};
 use std::time::Duration;
 use streams::{Guarantee, WorkerHandle, WorkerState};
 
-/// Returns what is committed of ten old lines, whose topic is replaced before the commit, and twenty new ones.
+/// Returns the committed output of ten lines whose topic is recreated before the commit, and of
+/// twenty new lines.
 async fn copies_of_a_replaced_topic(guarantee: Guarantee) -> Vec<bytes::Bytes> {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("copies", 1)]).await;
@@ -30,18 +31,18 @@ async fn copies_of_a_replaced_topic(guarantee: Guarantee) -> Vec<bytes::Bytes> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_app_without_state_misses_nothing_of_a_topic_that_is_created_again() {
+async fn stateless_app_reads_all_of_recreated_topic() {
     let copies = copies_of_a_replaced_topic(Guarantee::AtLeastOnce).await;
     assert_eq!(copies, [["old"; 10].as_slice(), &["new"; 20]].concat());
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_transaction_with_offsets_of_a_topic_that_is_created_again_is_aborted() {
+async fn aborts_transaction_with_offsets_of_recreated_topic() {
     assert_eq!(copies_of_a_replaced_topic(Guarantee::ExactlyOnceV2).await, ["new"; 20]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn results_for_partitions_that_a_new_output_topic_lacks_are_written_to_those_it_has() {
+async fn reroutes_results_when_recreated_output_has_fewer_partitions() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 3)]).await;
     let dir = tempfile::tempdir().unwrap();
@@ -51,7 +52,7 @@ async fn results_for_partitions_that_a_new_output_topic_lacks_are_written_to_tho
     worker.caught_up().await.unwrap();
     cluster.admin.delete_topics(&["word-counts".to_owned()]).await.unwrap();
     cluster.produce_lines(&[&text]).await;
-    // It shows that its results are not acknowledged.
+    // The status reports unacknowledged results.
     wait_for(&worker, |status| status.message.is_some()).await;
     cluster.create(&[("word-counts", 1)]).await;
     worker.caught_up().await.unwrap();
@@ -61,7 +62,7 @@ async fn results_for_partitions_that_a_new_output_topic_lacks_are_written_to_tho
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_that_was_idle_goes_on_where_another_has_read_a_topic_that_was_created_again() {
+async fn idle_worker_resumes_from_peer_offset_in_recreated_topic() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("copies", 1)]).await;
     let topology = copy(Guarantee::AtLeastOnce);

@@ -7,7 +7,7 @@ use std::time::Duration;
 const PATIENCE: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread")]
-async fn aborted_records_do_not_count_and_an_app_gets_through_with_the_markers() {
+async fn skips_aborted_records_and_transaction_markers() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let transaction = TransactionConfig::new("writer");
@@ -26,7 +26,8 @@ async fn aborted_records_do_not_count_and_an_app_gets_through_with_the_markers()
     write("one", false).await;
     write("one two", true).await;
     let state = tempfile::tempdir().unwrap();
-    // What is committed behind the last record survives a restart, where the state says less.
+    // An offset committed past the last record survives a restart, although the stored position is
+    // lower.
     for _ in 0..2 {
         let worker = cluster.worker("app", &word_count(), state.path()).await;
         tokio::time::timeout(PATIENCE, worker.caught_up()).await.unwrap().unwrap();

@@ -11,7 +11,7 @@ const LINES: [&str; 4] =
     ["Hello Kafka Streams", "All streams lead to Kafka", "Join Kafka Summit", "Русские слова"];
 
 #[tokio::test(flavor = "multi_thread")]
-async fn counts_go_on_after_a_restart() {
+async fn counts_continue_after_restart() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 2), ("word-counts", 2)]).await;
     let (topology, dir) = (word_count(), tempfile::tempdir().unwrap());
@@ -32,7 +32,7 @@ async fn counts_go_on_after_a_restart() {
     assert_eq!(worker.status().restored, 0, "the local state was whole");
     worker.shutdown().await;
 
-    // Nothing new: what was read before is not taken for unread.
+    // No new input: consumed records must not be treated as unread.
     let worker = cluster.worker("app", &topology, dir.path()).await;
     let known = |s: &streams::WorkerStatus| {
         let mut inputs = s.tasks.iter().flat_map(|task| &task.inputs);
@@ -41,7 +41,7 @@ async fn counts_go_on_after_a_restart() {
     assert_eq!(wait_for(&worker, known).await.lag, 0);
     worker.shutdown().await;
 
-    // A lost volume: everything comes out of the changelog, and nothing is counted again.
+    // Lost volume: state is restored from the changelog and nothing is counted twice.
     let other = tempfile::tempdir().unwrap();
     cluster.produce_lines(&["streams"]).await;
     let worker = cluster.worker("app", &topology, other.path()).await;
@@ -63,7 +63,7 @@ async fn offsets_that_were_not_committed_are_committed_without_new_input() {
     let worker = cluster.worker("app", &topology, dir.path()).await;
     worker.caught_up().await.unwrap();
     worker.shutdown().await;
-    // As if the worker's last commit had not reached the group, which takes this once the worker's session is over.
+    // Simulate a lost offset commit. The group accepts this once the worker's session expires.
     let before = [(client::TopicPartition::new("lines", 0), 1)];
     while cluster.admin.alter_offsets("app", &before).await.is_err() {
         tokio::time::sleep(std::time::Duration::from_millis(200)).await;
@@ -99,7 +99,7 @@ async fn workers_share_the_partitions() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn missing_topics_are_waited_for_and_named() {
+async fn waits_for_and_reports_missing_topics() {
     let cluster = Cluster::start().await;
     let (topology, dir) = (word_count(), tempfile::tempdir().unwrap());
     let worker = cluster.worker("app", &topology, dir.path()).await;
@@ -203,7 +203,7 @@ async fn a_broken_record_becomes_a_dead_letter_and_the_next_is_processed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn values_are_what_kafka_writes() {
+async fn values_match_kafka_encoding() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     cluster.produce_lines(&["Vltava"]).await;
@@ -215,7 +215,8 @@ async fn values_are_what_kafka_writes() {
     assert_eq!(counts[0].value.as_deref(), Some(&[0, 0, 0, 0, 0, 0, 0, 1][..]));
     assert!(counts[0].headers.is_empty(), "{:?}", counts[0].headers);
     let changelog = cluster.read("app-counts-changelog").await;
-    // The task's claim comes first; for others it removes a key that is not there. A progress record ends the commit.
+    // The task's claim comes first; other readers see a tombstone for an absent key. A progress
+    // record ends the commit.
     assert_eq!((changelog.len(), &changelog[0].value), (3, &None));
     assert_eq!(Serde::Long.read(changelog[1].value.as_ref()), Ok(Value::Int(1)));
     worker.shutdown().await;
@@ -223,7 +224,7 @@ async fn values_are_what_kafka_writes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_that_cannot_start_says_why() {
+async fn reports_startup_errors() {
     let dir = tempfile::tempdir().unwrap();
     let config = |bootstrap: &str, app: &str| WorkerConfig {
         bootstrap: bootstrap.to_owned(),
@@ -237,7 +238,7 @@ async fn a_worker_that_cannot_start_says_why() {
     assert!(matches!(error, StartError::Bootstrap(_)), "{error}");
     let error = Worker::start(config("127.0.0.1:1", "no spaces")).await.unwrap_err();
     assert!(matches!(error, StartError::ApplicationId(_)), "{error}");
-    // No broker is there: the worker starts and waits.
+    // Without a broker, the worker starts and waits.
     let worker = Worker::start(config("127.0.0.1:1", "app")).await.unwrap();
     let error = Worker::start(config("127.0.0.1:1", "app")).await.unwrap_err();
     assert!(matches!(error, StartError::StateInUse { .. }), "{error}");
@@ -254,7 +255,7 @@ async fn a_worker_that_cannot_start_says_why() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_edited_topology_keeps_the_state_of_its_names() {
+async fn edited_topology_keeps_named_state() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("more-lines", 2), ("word-counts", 1), ("long-words", 1)]).await;
     let dir = tempfile::tempdir().unwrap();
@@ -263,7 +264,8 @@ async fn an_edited_topology_keeps_the_state_of_its_names() {
     worker.caught_up().await.unwrap();
     worker.shutdown().await;
 
-    // Another source in front, another count behind: subtopologies are renumbered, and the topics read are others.
+    // Prepend a source and append a count, which renumbers subtopologies and changes the input
+    // topics.
     let builder = streams::StreamsBuilder::new();
     builder
         .stream::<Option<String>, String>("more-lines")
@@ -294,7 +296,7 @@ async fn an_edited_topology_keeps_the_state_of_its_names() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_broker_may_restart_under_the_worker() {
+async fn survives_broker_restart() {
     let mut cluster = Cluster::start().await;
     cluster.create(&[("lines", 2), ("word-counts", 2)]).await;
     let dir = tempfile::tempdir().unwrap();
@@ -324,7 +326,7 @@ async fn a_worker_stops_though_the_broker_is_gone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_topic_that_is_made_anew_is_read_from_its_beginning() {
+async fn reads_recreated_topic_from_beginning() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let dir = tempfile::tempdir().unwrap();
@@ -344,7 +346,7 @@ async fn a_topic_that_is_made_anew_is_read_from_its_beginning() {
     assert_eq!(cluster.latest("word-counts").await, (words(&letters), 14));
     worker.shutdown().await;
 
-    // While the worker is away.
+    // While the worker is stopped.
     cluster.admin.delete_topics(&["lines".to_owned()]).await.unwrap();
     cluster.create(&[("lines", 1)]).await;
     cluster.produce_lines(&["o"]).await;
@@ -356,7 +358,7 @@ async fn a_topic_that_is_made_anew_is_read_from_its_beginning() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_too_large_becomes_a_dead_letter_and_the_rest_goes_on() {
+async fn oversized_record_becomes_dead_letter_and_processing_continues() {
     let cluster = Cluster::start().await;
     cluster.create(&[("notes", 1), ("books", 1), ("small", 1)]).await;
     let limit = vec![("max.message.bytes".to_owned(), client::ConfigOp::Set("2000".to_owned()))];
@@ -376,10 +378,10 @@ async fn what_is_too_large_becomes_a_dead_letter_and_the_rest_goes_on() {
         |bytes: usize| -> String { (0..bytes).map(|_| fastrand::alphanumeric()).collect() };
     let note = |key: &'static str, text: String| ProducerRecord::new("notes", text).with_key(key);
     let mut notes = vec![note("small", "a".to_owned())];
-    // The row may grow to 1024 bytes: the third of these is too much.
+    // The row is limited to 1024 bytes, which the third note exceeds.
     notes.extend((0..3).map(|_| note("grows", random(400))));
     notes.push(note("small", "b".to_owned()));
-    // Too much for the topic `small` and for the row.
+    // Too large for both the topic `small` and the row.
     notes.push(note("large", random(5000)));
     notes.push(note("small", "c".to_owned()));
     cluster.produce(notes).await;

@@ -1,11 +1,13 @@
-//! The description of a topology and its input, which both sides interpret. Times are in milliseconds.
+//! The description of a topology and its input, which both sides interpret. Times are in
+//! milliseconds.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
 pub(crate) type Text = Option<String>;
 
-/// The step at index `i` is called `s<i>`, reads the topic `in-<i>` if it is a source, and writes all it forwards to `out-<i>`.
+/// The step at index `i` is called `s<i>`, reads the topic `in-<i>` if it is a source, and writes
+/// all it forwards to `out-<i>`.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Step {
     #[serde(flatten)]
@@ -73,7 +75,7 @@ pub(crate) enum WindowKind {
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(crate) struct Windows {
     pub kind: WindowKind,
-    /// Of sessions, the gap.
+    /// Window size, or the gap for session windows.
     pub size: u64,
     pub advance: u64,
     pub grace: u64,
@@ -87,7 +89,7 @@ impl Windows {
 }
 
 impl Op {
-    /// The operator with those of its settings that choose other code.
+    /// Describes the operator and the settings that select a different code path.
     pub(crate) fn variety(self) -> String {
         let name = format!("{self:?}");
         let name = name.split(' ').next().unwrap();
@@ -136,5 +138,5 @@ pub(crate) struct Case {
     pub input: Vec<Event>,
 }
 
-/// What each input record has led to: topic by topic, each in its order.
+/// The output of each input record, ordered by topic and offset.
 pub(crate) type Results = Vec<Vec<Event>>;

@@ -1,4 +1,4 @@
-//! The first difference in a case, and the case made small.
+//! Finds the first difference in a case and shrinks the case.
 
 use crate::case::{Case, Event, Results};
 use crate::kafka::Kafka;
@@ -8,13 +8,14 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 pub(crate) struct Difference {
-    /// The first input record and the first step whose results differ; the last ones if a side has failed.
+    /// The first input record and the first step whose results differ; the last ones if a side has
+    /// failed.
     record: usize,
     step: usize,
     text: String,
 }
 
-/// Returns the results if Kafka, our driver, and our driver with restarts all have the same.
+/// Returns the results if Kafka, our driver and our driver with restarts all agree.
 pub(crate) fn compare(kafka: &mut Kafka, seed: u64, case: &Case) -> Result<Results, Difference> {
     let (record, step) = (case.input.len() - 1, case.steps.len() - 1);
     let failed = |who, error| Difference { record, step, text: format!("{who} fails: {error}") };
@@ -41,7 +42,7 @@ fn list(events: &[Event]) -> String {
 }
 
 impl Difference {
-    /// Removes each input record without which the same step still differs.
+    /// Removes input records that are not needed to reproduce the difference.
     pub(crate) fn shrink(mut self, kafka: &mut Kafka, seed: u64, case: &mut Case) -> Difference {
         case.input.truncate(self.record + 1);
         for record in (0..self.record).rev() {

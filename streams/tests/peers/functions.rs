@@ -1,4 +1,4 @@
-//! The functions that steps are given. `Topologies.java` has the same.
+//! Functions passed to steps, mirrored in `Topologies.java`.
 
 use crate::case::Text;
 
@@ -19,7 +19,7 @@ pub(crate) fn combine(a: &Text, sign: &str, b: &Text) -> Text {
     Some(if text.len() > MAX_VALUE_LENGTH { format!("#{}", hash(&text)) } else { text })
 }
 
-/// One of `0..count`; each step picks in its own way.
+/// Picks from `0..count`, differently for each step.
 pub(crate) fn pick(step: usize, key: &Text, value: &Text, count: usize) -> usize {
     hash(&combine(key, &step.to_string(), value).unwrap()) % count
 }
@@ -28,17 +28,17 @@ pub(crate) fn holds(step: usize, key: &Text, value: &Text) -> bool {
     pick(step, key, value, 3) > 0
 }
 
-/// Null at times.
+/// May return null.
 pub(crate) fn new_key(step: usize, key: &Text, value: &Text) -> Text {
     KEYS.get(pick(step, key, value, 3 * KEYS.len() + 1) / 3).map(|key| (*key).to_owned())
 }
 
-/// Null at times.
+/// May return null.
 pub(crate) fn new_value(step: usize, key: &Text, value: &Text) -> Text {
     combine(value, "m", key).filter(|_| pick(step, key, value, 7) > 0)
 }
 
-/// None, one or two.
+/// Returns up to two values.
 pub(crate) fn new_values(step: usize, value: &Text) -> Vec<Text> {
     (0..pick(step, &None, value, 3)).map(|i| combine(value, "f", &Some(i.to_string()))).collect()
 }

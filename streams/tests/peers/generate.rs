@@ -14,7 +14,7 @@ struct Generator {
     graph: Graph,
     /// How far a record's timestamp may be behind that of an earlier one.
     lateness: u64,
-    /// RocksDB, which alone has Kafka's versioned stores, is slow: only some cases have them.
+    /// Set for only some cases: Kafka's versioned stores require RocksDB, which is slow.
     has_versions: bool,
 }
 
@@ -32,7 +32,7 @@ pub(crate) fn case(seed: u64) -> Case {
 }
 
 impl Generator {
-    /// Returns how many there are.
+    /// Returns the number of sources added.
     fn add_sources(&mut self) -> usize {
         let mut sources = vec![Op::Stream, Op::Table { history: self.history() }];
         for _ in 0..self.rng.usize(..3) {
@@ -48,7 +48,7 @@ impl Generator {
         sources.len()
     }
 
-    /// Chooses an operator, and adds it if it finds steps that it can follow.
+    /// Adds a random operator if suitable upstream steps exist.
     fn try_step(&mut self) {
         let (op, operands) = self.operator();
         for _ in 0..4 {
@@ -65,7 +65,7 @@ impl Generator {
         self.rng.choice(&steps).max(self.rng.choice(&steps)).copied()
     }
 
-    /// With the shapes that each of its operands may have.
+    /// Returns a random operator and the allowed shapes of each operand.
     fn operator(&mut self) -> (Op, &'static [&'static [Shape]]) {
         use Shape::{Global, Stream, Table, WindowedTable};
         let by = self.rng.choice([Function::Count, Function::Reduce, Function::Aggregate]).unwrap();
@@ -134,8 +134,9 @@ impl Generator {
         Windows { kind, size, advance, grace: self.rng.u64(..10).saturating_sub(2) }
     }
 
-    /// Where a window has expired in the store and is still open for the slower stream, Kafka forwards an aggregate of that stream's record
-    /// alone, and we drop the record. So no tumbling or hopping window of a cogroup closes.
+    /// Where a window has expired in the store and is still open for the slower stream, Kafka
+    /// forwards an aggregate of that stream's record alone, and we drop the record. So no tumbling
+    /// or hopping window of a cogroup closes.
     fn cogroup_windows(&mut self) -> Windows {
         let mut windows = self.windows();
         if matches!(windows.kind, WindowKind::Tumbling | WindowKind::Hopping) {

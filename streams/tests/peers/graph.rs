@@ -1,7 +1,7 @@
-//! Which steps may follow which, so that a topology has one right output.
+//! Constraints on step order that make a topology's output deterministic.
 //!
-//! If what comes of one input record reaches a step through two repartition topics, a cluster may read them in any order. Kafka's test
-//! driver and ours each choose one, so such steps are not added.
+//! If the results of one input record reach a step through two repartition topics, their order is
+//! undefined. The two test drivers may differ, so such steps are not added.
 
 use crate::case::{Join, Op, Step, Windows};
 use std::collections::BTreeSet;
@@ -14,24 +14,24 @@ pub(crate) enum Shape {
     Global,
 }
 
-/// The step and the number, among its own, of a repartition topic.
+/// A repartition topic, identified by its step and its index within that step.
 type Topic = (usize, usize);
 
 /// A source whose records reach a step, and the last repartition topic on their way.
 type Route = (usize, Option<Topic>);
 
-/// What is known of the records that a step forwards.
+/// Properties of the records that a step forwards.
 #[derive(Clone)]
 struct Flow {
     shape: Shape,
     routes: BTreeSet<Route>,
     key_changed: bool,
     is_versioned: bool,
-    /// They have the timestamps and the order of the input, so that none is later than the input's latest.
+    /// Whether records keep the input's timestamps and order, and so its bound on lateness.
     has_input_times: bool,
-    /// An input record leads to one at most.
+    /// Whether an input record yields at most one record.
     is_single: bool,
-    /// The steps above that suppress.
+    /// Upstream suppression steps.
     suppressions: BTreeSet<usize>,
 }
 
@@ -61,7 +61,8 @@ impl Graph {
         (0..self.flows.len()).filter(|step| shapes.contains(&self.flows[*step].shape)).collect()
     }
 
-    /// Kafka's test driver has one stream time for the whole topology. It is that of a task which reads all input topics.
+    /// Kafka's test driver has one stream time for the whole topology. It is that of a task which
+    /// reads all input topics.
     pub(crate) fn add_timer(&mut self, interval: i64) {
         for table in self.steps_of(&[Shape::Table]) {
             self.add(Step { op: Op::ToStream, from: vec![table] });
@@ -73,7 +74,7 @@ impl Graph {
         self.add(Step { op: Op::Process { timer: Some(interval) }, from: Vec::from_iter(all) });
     }
 
-    /// Returns whether the step may be added, and was.
+    /// Adds the step if it is allowed, and returns whether it was added.
     pub(crate) fn add(&mut self, step: Step) -> bool {
         let Some(flow) = self.flow(&step).filter(|_| self.allows(&step)) else { return false };
         self.flows.push(flow);
@@ -84,12 +85,12 @@ impl Graph {
     fn allows(&self, Step { op, from }: &Step) -> bool {
         let flow = |operand: usize| &self.flows[from[operand]];
         match *op {
-            // Kafka loses final results that its store no longer retains, so it is given a store that retains everything. That changes
-            // nothing else only if no record is late.
+            // Kafka loses final results that its store no longer retains, so it is given a store
+            // that retains everything. That changes nothing else only if no record is late.
             Op::Aggregate { windows, on_close: true, .. } => {
                 flow(0).has_input_times || !windows.is_some_and(Windows::reads_closed_windows)
             }
-            // Kafka refuses to suppress a versioned table. The bytes of a record include the name of its topic.
+            // Kafka cannot suppress a versioned table. A record's size includes its topic name.
             Op::SuppressUntilTimeLimit { max_bytes, .. } => {
                 !flow(0).is_versioned && (max_bytes.is_none() || flow(0).is_direct())
             }
@@ -100,8 +101,8 @@ impl Graph {
                 false
             }
             Op::JoinTable { grace: Some(_), .. } => flow(1).is_versioned,
-            // Responses are compared with the left table. If a row changes twice for one record, Kafka's inner join may never delete
-            // the old result.
+            // Responses are compared with the left table. If a row changes twice for one record,
+            // Kafka's inner join may never delete the old result.
             Op::JoinByForeignKey { join } => {
                 flow(0).is_direct()
                     && (join == Join::Left || (flow(0).is_single && flow(1).is_single))
@@ -111,7 +112,7 @@ impl Graph {
         }
     }
 
-    /// `None` if the order of its records is open.
+    /// Returns `None` if the record order is undefined.
     fn routes(&self, Step { op, from }: &Step) -> Option<BTreeSet<Route>> {
         let (step, mut routes) = (self.steps.len(), BTreeSet::new());
         for (operand, flow) in from.iter().map(|from| &self.flows[*from]).enumerate() {

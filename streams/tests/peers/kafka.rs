@@ -40,7 +40,7 @@ impl Kafka {
 }
 
 impl Drop for Kafka {
-    /// Waiting closes the JVM's input, at which it ends.
+    /// Waiting closes the JVM's stdin, which makes it exit.
     fn drop(&mut self) {
         self.java.wait().unwrap();
     }

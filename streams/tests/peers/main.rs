@@ -1,7 +1,8 @@
-//! Our operators beside Kafka Streams' `TopologyTestDriver`, on random topologies and inputs.
+//! Differential tests against Kafka Streams' `TopologyTestDriver` on random topologies and inputs.
 //!
-//! Every step of a topology writes to a topic. After each input record, both sides must have written the same keys, values and
-//! timestamps to each topic, in the same order; and so must ours when it is restarted at random. `SEEDS=first+count` runs other seeds.
+//! Every step of a topology writes to a topic. After each input record, both sides must have
+//! written the same keys, values and timestamps to each topic, in the same order; and so must ours
+//! when it is restarted at random. `SEEDS=first+count` runs other seeds.
 
 mod case;
 mod difference;
@@ -16,7 +17,7 @@ use std::collections::BTreeSet;
 const FIXED_SEEDS: &str = "0+200";
 /// Shrinking runs a case once for each of its records.
 const MAX_SHRUNK_CASES: usize = 3;
-/// So many topologies have every operator that the generator knows.
+/// Number of seeds needed to cover every operator.
 const SEEDS_WITH_ALL_OPERATORS: u64 = 2_000;
 
 #[test]

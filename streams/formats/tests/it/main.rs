@@ -1,4 +1,4 @@
-//! The formats in apps: in their tests, and in workers with a broker and a registry.
+//! Tests the formats in app tests and in workers with a broker and a registry.
 
 mod outages;
 mod platform;

@@ -1,4 +1,4 @@
-//! A registry that is down, slow, or does not have what is needed.
+//! Tests with a registry that is down, slow or missing schemas.
 
 use streams::{Serde, StreamsBuilder, Value};
 use streams_formats::{Language, SchemaRegistry};
@@ -10,7 +10,7 @@ processing: {errors: {deserialization: skip}}
 sources: [{name: in, topic: in, value: avro}]
 pipelines: [{name: p, from: in, to: {topic: out}}]";
 
-/// Writes `{"n": n}` in a schema that no other number has.
+/// Writes `{"n": n}` with a schema unique to `n`.
 async fn produce(platform: &Platform, topic: &str, n: i64) {
     let schema =
         format!(r#"{{"type":"record","name":"R{n}","fields":[{{"name":"n","type":"long"}}]}}"#);
@@ -19,7 +19,6 @@ async fn produce(platform: &Platform, topic: &str, n: i64) {
     platform.produce(topic, 0, Some(n.to_string().into()), value).await;
 }
 
-/// Sorted, since they are in several partitions.
 async fn copied(platform: &Platform, count: usize) -> Vec<bytes::Bytes> {
     let records = platform.read("out", count).await;
     let mut values: Vec<_> = records.into_iter().filter_map(|record| record.value).collect();
@@ -55,7 +54,7 @@ async fn records_wait_while_the_registry_is_down_or_slow_and_the_worker_can_be_s
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_schema_that_the_cache_has_lost_is_fetched_again() {
+async fn refetches_evicted_schema() {
     let platform = Platform::start(&["in", "all", "out"]).await;
     for n in [1, 2, 1, 3] {
         produce(&platform, "in", n).await;

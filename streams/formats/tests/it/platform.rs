@@ -1,4 +1,5 @@
-//! A broker and a registry in this process. Workers reach the registry through a proxy, which a test can break.
+//! A broker and a registry in this process. Workers reach the registry through a proxy, which a
+//! test can break.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,23 +26,23 @@ const PARTITIONS: i32 = 3;
 pub(crate) enum Link {
     #[default]
     Up,
-    /// Connections are closed at a request.
+    /// Closes the connection on each request.
     Down,
-    /// Requests are held back.
+    /// Delays requests.
     Slow,
 }
 
 #[derive(Default)]
 pub(crate) struct Proxy {
     pub(crate) link: Link,
-    /// All that was passed on to the registry.
+    /// All requests forwarded to the registry.
     pub(crate) requests: String,
 }
 
 pub(crate) struct Platform {
     pub(crate) proxy: Arc<Mutex<Proxy>>,
     pub(crate) proxy_url: String,
-    /// Not through the proxy.
+    /// Bypasses the proxy.
     pub(crate) schemas: SchemaRegistry,
     client: Client,
     state: TempDir,
@@ -117,7 +118,7 @@ impl Platform {
         producer.close().await.unwrap();
     }
 
-    /// Waits for so many committed records, beside a changelog's claims.
+    /// Waits for `count` committed records, excluding changelog claims.
     pub(crate) async fn read(&self, topic: &str, count: usize) -> Vec<ConsumerRecord> {
         let config = ConsumerConfig {
             auto_offset_reset: AutoOffsetReset::Earliest,

@@ -1,4 +1,4 @@
-//! What the values of each language are in an app. Its tests write a value, and read it back.
+//! Value mappings of each schema language, checked by round trips in app tests.
 
 use proptest::prelude::*;
 use serde_json::{Value as Json, json};
@@ -21,7 +21,6 @@ fn copy(language: &str, schema: &str, written: &Json, read: &Json) -> TestReport
     test_app_with(&serde_json::from_value(app).unwrap(), &AppFormats)
 }
 
-/// An Avro record with one field.
 fn avro(type_: Json) -> (&'static str, String) {
     let fields = json!([{"name": "f", "type": type_}]);
     ("avro", json!({"type": "record", "name": "R", "fields": fields}).to_string())
@@ -51,7 +50,7 @@ fn twins() -> Json {
 }
 
 #[test]
-fn values_come_back_as_the_manual_says() {
+fn values_round_trip_as_documented() {
     let f = |value: Json| json!({"f": value});
     let same = |schema, value: Json| (schema, f(value.clone()), f(value));
     let time = json!({"type": "long", "logicalType": "timestamp-millis"});
@@ -85,7 +84,7 @@ fn values_come_back_as_the_manual_says() {
 }
 
 #[test]
-fn a_value_that_does_not_fit_names_its_field() {
+fn schema_mismatch_names_the_field() {
     let oneof = protobuf("oneof how { string f = 1; string g = 2; }");
     for ((language, schema), written, message) in [
         (avro(json!("int")), json!({"f": 1_i64 << 31}), "the number is out of the range of int32"),
@@ -106,7 +105,7 @@ fn a_value_that_does_not_fit_names_its_field() {
 }
 
 #[test]
-fn mistakes_are_found_without_a_registry() {
+fn detects_errors_without_registry() {
     let registry = "schemaRegistry: {url: 'http://demo-registry:8081'}";
     for (registry, sink, message) in [
         ("", "value: avro", "pipelines[0].to.value: avro needs a schema registry"),
@@ -145,7 +144,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
 
     #[test]
-    fn texts_and_numbers_stay_what_they_are(map: std::collections::BTreeMap<String, i64>) {
+    fn preserves_strings_and_numbers(map: std::collections::BTreeMap<String, i64>) {
         let value = json!({"f": map});
         for (language, schema) in
             [avro(json!({"type": "map", "values": "long"})), protobuf("map<string, sint64> f = 1;")]

@@ -50,7 +50,7 @@ pipelines:
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_finds_its_row_whatever_its_schema_and_state_is_kept_as_json() {
+async fn key_lookup_ignores_schema_and_state_is_json() {
     let platform = Platform::start(&["events", "rows", "out"]).await;
     let old = platform.writer(Language::Avro, "rows-key", ORDER).await;
     let new = platform.writer(Language::Avro, "events-key", &ORDER.replace("Order", "Key")).await;
@@ -79,7 +79,7 @@ pipelines:
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn sinks_of_one_topic_need_the_same_schema_or_subjects_of_their_own() {
+async fn sinks_of_one_topic_need_same_schema_or_separate_subjects() {
     let platform = Platform::start(&["in", "out"]).await;
     let registry = SchemaRegistry::new(&platform.proxy_url).unwrap();
     let topology = |sinks: &[(&str, Option<&str>)]| {

@@ -5,19 +5,20 @@ use serde::{Deserialize, Serialize};
 
 use crate::Cel;
 
-/// Folds the records of each group into a value of any type, into a table.
+/// Aggregates the records of each group into a value of any type, producing a table.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Aggregate {
-    /// CEL expression of a new group's value.
+    /// CEL expression for the initial aggregate.
     pub init: Cel,
-    /// CEL expression of the value after a record came into the group. `agg` is the value before.
+    /// CEL expression that adds a record to the current aggregate, `agg`.
     pub add: Cel,
-    /// CEL expression of the value after a record left the group, as happens when a table's row changes. `agg` is the value before.
+    /// CEL expression that removes a record from the current aggregate, `agg`, when a table row
+    /// changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subtract: Option<Cel>,
-    /// CEL expression of the value after two sessions became one. `agg` and `value` are their values.
+    /// CEL expression that merges the aggregates of two sessions, `agg` and `value`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub merge: Option<Cel>,
 }

@@ -5,25 +5,26 @@ use serde::{Deserialize, Serialize};
 
 use crate::Cel;
 
-/// Folds the records of a grouped stream and of further streams into one value for each key, into a table. After `windowedBy`, all of
-/// them are aggregated in those windows. Their topics must have the same number of partitions.
+/// Aggregates a grouped stream and additional streams into a table with one value per key. After
+/// `windowedBy`, the windows apply to all streams. Their topics must have the same number of
+/// partitions.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Cogroup {
-    /// CEL expression of a new group's value.
+    /// CEL expression for the initial aggregate.
     pub init: Cel,
-    /// CEL expression of the value after a record of this stream came into the group. `agg` is the value before.
+    /// CEL expression that adds a record of this stream to the current aggregate, `agg`.
     pub add: Cel,
-    /// The further streams.
+    /// The additional streams.
     #[schemars(length(min = 1, max = 16))]
     pub with: Vec<CogroupMember>,
-    /// CEL expression of the value after two sessions became one. `agg` and `value` are their values.
+    /// CEL expression that merges the aggregates of two sessions, `agg` and `value`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub merge: Option<Cel>,
 }
 
-/// A further stream of a `cogroup`.
+/// An additional stream of a `cogroup`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
@@ -31,6 +32,6 @@ pub struct CogroupMember {
     /// Name of a source, or of an earlier pipeline that yields a stream or a grouped stream.
     #[schemars(length(min = 1, max = 63))]
     pub from: String,
-    /// CEL expression of the value after one of its records came into the group. `agg` is the value before.
+    /// CEL expression that adds a record of this stream to the current aggregate, `agg`.
     pub add: Cel,
 }

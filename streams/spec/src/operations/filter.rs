@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::Cel;
 
-/// Keeps the records of a stream, or the rows of a table, for which a condition holds. A row that no longer passes is deleted.
+/// Keeps the records of a stream, or the rows of a table, for which a condition holds. A row that
+/// no longer passes is deleted.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
@@ -13,8 +14,8 @@ pub struct Filter {
     /// CEL expression that is true for the records to keep.
     #[serde(rename = "where")]
     pub condition: Cel,
-    /// On a table: keeps the resulting rows in a store that has the step's name, so that joins need not compute them again. Default:
-    /// false.
+    /// For a table, materializes the result in a store named after the step, so that joins do not
+    /// recompute it. Default: false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub materialized: bool,
 }

@@ -13,8 +13,8 @@ pub struct FilterNot {
     /// CEL expression that is true for the records to drop.
     #[serde(rename = "where")]
     pub condition: Cel,
-    /// On a table: keeps the resulting rows in a store that has the step's name, so that joins need not compute them again. Default:
-    /// false.
+    /// For a table, materializes the result in a store named after the step, so that joins do not
+    /// recompute it. Default: false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub materialized: bool,
 }

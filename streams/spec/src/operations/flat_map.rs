@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::Cel;
 
-/// Makes any number of records, with keys of their own, of each record of a stream: one for each element of a list.
+/// Transforms each record of a stream into zero or more records with new keys, one per element of a
+/// list.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]

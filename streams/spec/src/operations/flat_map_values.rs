@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Cel;
 
-/// Makes any number of values of each record of a stream, one record each.
+/// Transforms each record of a stream into zero or more records, one per value in a list.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]

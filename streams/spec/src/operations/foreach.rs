@@ -10,6 +10,6 @@ use crate::Cel;
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Foreach {
-    /// CEL expression of what is logged.
+    /// CEL expression for the log message.
     pub message: Cel,
 }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Cel, Duration, Name};
 
-/// A struct with the fields that all joins have, and further ones.
+/// Defines a struct with the common join fields and any additional ones.
 macro_rules! join {
     ($(#[$doc:meta])* $name:ident { $($further:tt)* }) => {
         $(#[$doc])*
@@ -20,14 +20,16 @@ macro_rules! join {
             /// For two streams: how far apart in time two records may be, such as `5m`.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub within: Option<Duration>,
-            /// For two streams: how much earlier than the left record the right one may be. Default: `within`, or else `0s`.
+            /// For two streams: how much earlier than the left record the right one may be.
+            /// Default: `within`, or else `0s`.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub before: Option<Duration>,
-            /// For two streams: how much later than the left record the right one may be. Default: `within`, or else `0s`.
+            /// For two streams: how much later than the left record the right one may be. Default:
+            /// `within`, or else `0s`.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub after: Option<Duration>,
-            /// For two streams: how late a record may come and still find its partners. For a stream and a versioned table: how long
-            /// records wait for rows that come late. Default: `0s`.
+            /// For two streams: how late a record may arrive and still be joined. For a stream and
+            /// a versioned table: how long records wait for late rows. Default: `0s`.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub grace: Option<Duration>,
             /// For two tables: keeps the result in a store with the step's name. Default: `false`.
@@ -39,28 +41,29 @@ macro_rules! join {
 }
 
 join! {
-    /// Joins two streams within a window of time, a stream with the rows of a table, or two tables. What has no partner has no result.
-    /// Unless there is a `foreignKey` or a global table, both sides need the same type of key and the same number of partitions.
+    /// Inner join of two streams within a time window, a stream and a table, or two tables.
+    /// Unmatched records produce no result. Except with a `foreignKey` or a global table, both
+    /// sides need the same key type and number of partitions.
     Join {
-        /// For two tables, or a stream and a global table: CEL expression, over `key` and `value` on the left, of the key of the
-        /// row on the right. Default: the key on the left.
+        /// For two tables, or a stream and a global table: CEL expression that computes the right
+        /// row's key from the left `key` and `value`. Default: the left key.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub foreign_key: Option<Cel>,
     }
 }
 
 join! {
-    /// As `join`, but what is on the left and has no partner has a result, with `right` null. For two streams it is emitted once later
-    /// records have closed its window.
+    /// Like `join`, but an unmatched left record produces a result with a null `right`. For two
+    /// streams, that result is emitted once later records close the window.
     LeftJoin {
-        /// For two tables, or a stream and a global table: CEL expression, over `key` and `value` on the left, of the key of the
-        /// row on the right. Default: the key on the left.
+        /// For two tables, or a stream and a global table: CEL expression that computes the right
+        /// row's key from the left `key` and `value`. Default: the left key.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub foreign_key: Option<Cel>,
     }
 }
 
 join! {
-    /// As `leftJoin`, for both sides: either `left` or `right` may be null. It joins two streams or two tables.
+    /// Like `leftJoin`, but either `left` or `right` may be null. Joins two streams or two tables.
     OuterJoin {}
 }

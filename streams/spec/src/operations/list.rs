@@ -1,11 +1,11 @@
-//! What is made of the list of operations.
+//! Code generated from the list of operations.
 
-/// Something that is done with an operation of type `T`. See [`super::Operation::accept`].
+/// A visitor for operations of type `T`. See [`super::Operation::accept`].
 pub trait Visitor<T, R> {
     fn visit(self, operation: &T) -> R;
 }
 
-/// Something that is done with the type `T` of an operation. See [`super::Operation::visit_types`].
+/// A visitor for the operation type `T`. See [`super::Operation::visit_types`].
 pub trait TypeVisitor<T> {
     /// `name` is the operation's name in YAML.
     fn visit(&mut self, name: &'static str);
@@ -16,7 +16,7 @@ macro_rules! operations {
         // Two operations may share a file.
         $(#[allow(unused_imports, unreachable_pub)] pub use $module::*;)*
 
-        /// What a step does.
+        /// The operation of a step.
         #[derive(Clone, Debug, PartialEq, serde::Serialize)]
         #[serde(untagged)]
         #[non_exhaustive]
@@ -28,14 +28,15 @@ macro_rules! operations {
             /// The names of all operations in YAML.
             pub const NAMES: &[&str] = &[$($name),*];
 
-            /// Its name in YAML.
+            /// Returns the name used in YAML.
             pub fn name(&self) -> &'static str {
                 match self {
                     $(Operation::$operation(_) => $name,)*
                 }
             }
 
-            /// Calls `visitor` with the operation's own type. A visitor that lacks one of the types does not compile.
+            /// Calls `visitor` with the concrete operation. The visitor must support every
+            /// operation type.
             pub fn accept<V, R>(&self, visitor: V) -> R
             where
                 $(V: Visitor<$operation, R>,)*
@@ -53,7 +54,8 @@ macro_rules! operations {
                 $(TypeVisitor::<$operation>::visit(visitor, $name);)*
             }
 
-            /// Reads the next value of `map` as the operation `name`: `None` if there is no such operation, `Some(None)` for null.
+            /// Reads the next value of `map` as the operation `name`: `None` if there is no such
+            /// operation, `Some(None)` for null.
             pub(crate) fn read<'de, M: serde::de::MapAccess<'de>>(
                 name: &str,
                 map: &mut M,

@@ -10,7 +10,8 @@ use crate::Name;
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Merge {
-    /// Sources, earlier pipelines or branches, by name. They are streams with keys and values of the same types as this one.
+    /// Names of sources, earlier pipelines or branches. They must be streams with the same key and
+    /// value types as this one.
     #[schemars(length(min = 1, max = 64))]
     pub with: Vec<Name>,
 }

@@ -1,6 +1,6 @@
-//! What a step can do: one file an operation, and the list of them.
+//! Step operations, one per file.
 //!
-//! The documentation of a struct and of its fields is what `kubectl explain` and the reference page show.
+//! Doc comments here appear in `kubectl explain` and on the reference page.
 
 mod list;
 

@@ -5,14 +5,16 @@ use serde::{Deserialize, Serialize};
 
 use crate::Cel;
 
-/// Folds the values of each group into one value of the same type, into a table. A group begins with its first value.
+/// Combines the values of each group into one value of the same type, producing a table. The first
+/// value is the initial aggregate.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Reduce {
-    /// CEL expression of the value after a record came into the group. `agg` is the value before.
+    /// CEL expression that adds a record to the current aggregate, `agg`.
     pub add: Cel,
-    /// CEL expression of the value after a record left the group, as happens when a table's row changes. `agg` is the value before.
+    /// CEL expression that removes a record from the current aggregate, `agg`, when a table row
+    /// changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subtract: Option<Cel>,
 }

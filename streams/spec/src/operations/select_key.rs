@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Cel;
 
-/// Makes a new key of each record of a stream.
+/// Sets a new key for each record of a stream.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]

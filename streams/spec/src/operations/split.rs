@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Cel, Name};
 
-/// Gives each record of a stream to the first branch whose condition holds. Later pipelines read a branch by its name. Records
-/// of no branch go on in this pipeline, which may also end here.
+/// Routes each record of a stream to the first matching branch. Later pipelines read a branch by
+/// name. Unmatched records continue in this pipeline, which may also end here.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
@@ -23,7 +23,7 @@ pub struct Split {
 pub struct Branch {
     /// Name of the branch, unique in the application.
     pub name: Name,
-    /// CEL expression that is true for its records.
+    /// CEL expression that selects the branch's records.
     #[serde(rename = "where")]
     pub condition: Cel,
 }

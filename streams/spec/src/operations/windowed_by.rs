@@ -5,29 +5,32 @@ use serde::{Deserialize, Serialize};
 
 use crate::Duration;
 
-/// Divides the groups of a stream into windows of event time, for `count`, `aggregate`, `reduce` or `cogroup`. Give one kind of
-/// windows. Below the aggregation, expressions have `window.start` and `window.end`, in milliseconds since 1970.
+/// Divides a grouped stream into event-time windows for `count`, `aggregate`, `reduce` or
+/// `cogroup`. Set exactly one window type. After the aggregation, expressions can use
+/// `window.start` and `window.end`, in milliseconds since the Unix epoch.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct WindowedBy {
-    /// Size of windows that follow each other, such as `1m`. They exclude their end.
+    /// Size of consecutive, non-overlapping windows, such as `1m`. The end is exclusive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tumbling: Option<Duration>,
-    /// Windows that overlap. They exclude their end.
+    /// Overlapping windows. The end is exclusive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hopping: Option<Hopping>,
-    /// Size of windows that follow the records: one ends at each record, and one starts just after it. They include their end.
+    /// Size of sliding windows. One window ends at each record and another starts just after it.
+    /// The end is inclusive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sliding: Option<Duration>,
-    /// Longest gap between two records of a session. A session reaches from its first record to its last.
+    /// Maximum inactivity gap within a session. A session spans from its first record to its last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub session: Option<Duration>,
-    /// How long after its end, and a session's gap, a window still takes records. Later ones are dropped. Default: `0s`.
+    /// How long a window accepts records after its end, plus the gap for sessions. Later records
+    /// are dropped. Default: `0s`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub grace: Option<Duration>,
-    /// When a window's result is forwarded: `onWindowUpdate`, whenever it changes, or `onWindowClose`, once, when a later record has
-    /// closed the window. Default: `onWindowUpdate`.
+    /// When to emit a window's result. `onWindowUpdate` emits every change. `onWindowClose` emits
+    /// once, when a later record closes the window. Default: `onWindowUpdate`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub emit: Option<Emit>,
 }

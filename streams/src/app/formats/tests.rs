@@ -3,7 +3,7 @@ use crate::operators::testing::{passes, spec};
 use crate::{Format, Serde, TestDriver, topology::NodeKind};
 
 #[test]
-fn the_apps_of_the_manual_that_need_no_registry_pass_their_tests() {
+fn documented_apps_without_registry_pass_their_tests() {
     let page = include_str!("../../../../docs/guides/process/formats.md");
     let apps = page.split("```yaml").skip(1).filter_map(|rest| rest.split("```").next());
     let apps: Vec<_> = apps.filter(|app| !app.contains("schemaRegistry")).collect();
@@ -26,7 +26,7 @@ tests: [{name: t, input: [{from: in, value: 40000}, {from: in, value: 4}], expec
 }
 
 #[test]
-fn mistakes_are_found_before_the_app_runs() {
+fn detects_errors_at_compile_time() {
     for (read, written, literal, message) in [
         ("float", "value: int", "1", "to.value: the value is double here and int needs int"),
         (
@@ -54,7 +54,7 @@ tests: [{{name: t, input: [{{from: in, value: {literal}}}]}}]"
     }
 }
 
-/// The formats of the keys in the repartition topics, or the first mistake.
+/// Returns the key formats of the repartition topics, or the first error.
 fn repartitioned(from: &str, steps: &str) -> Result<Vec<String>, String> {
     let app = spec(&format!(
         "
@@ -74,7 +74,7 @@ pipelines:
 }
 
 #[test]
-fn equal_keys_of_different_formats_meet_in_one_task() {
+fn equal_keys_of_different_formats_are_copartitioned() {
     let count = "{name: x, groupByKey: {}}, {name: c, count: {}}";
     for table in ["rows", "named"] {
         let join = format!("{{name: x, join: {{with: {table}, value: right}}}}");

@@ -1,9 +1,9 @@
-//! The nodes of a topology as boxes in rows, each below those that it gets records from.
+//! Lays out a topology's nodes in rows, each below its parents.
 
 use crate::topology::{GlobalTable, Node, NodeKind, Topic, Topology};
 use std::collections::HashMap;
 
-/// Most characters of a line in a box.
+/// Maximum line length in a box.
 const MAX_LINE_CHARS: usize = 28;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,7 +26,6 @@ pub(super) struct Cell {
     pub column: usize,
 }
 
-/// `text`, cut to what a box has room for.
 pub(super) fn shortened(text: &str) -> String {
     if text.chars().count() <= MAX_LINE_CHARS {
         return text.to_owned();
@@ -34,7 +33,7 @@ pub(super) fn shortened(text: &str) -> String {
     text.chars().take(MAX_LINE_CHARS - 1).chain(['…']).collect()
 }
 
-/// A repartition topic is one cell for the node that writes it and the one that reads it.
+/// The writer and reader of a repartition topic share one cell.
 pub(super) fn cells(topology: &Topology) -> Vec<Cell> {
     let mut cells: Vec<Cell> = Vec::new();
     let mut parents: HashMap<usize, Vec<usize>> = HashMap::new();
@@ -68,14 +67,14 @@ pub(super) fn cells(topology: &Topology) -> Vec<Cell> {
             parents.entry(child.0).or_default().push(index);
         }
     }
-    // Those that only queries read.
+    // Global tables that are used only by queries.
     for (table, _) in globals.iter().filter(|(_, drawn)| drawn.is_none()) {
         add_global_table(table, &mut cells);
     }
     cells
 }
 
-/// Adds its topic and the table below that, and returns the index of the table.
+/// Adds cells for the topic and the table, and returns the table's index.
 fn add_global_table(table: &GlobalTable, cells: &mut Vec<Cell>) -> usize {
     let (key, value) = &table.formats;
     let types = format!("topic: {} → {}", key.type_of(), value.type_of());
@@ -90,7 +89,8 @@ fn cell(described: (Kind, String, String), parents: Vec<usize>, earlier: &[Cell]
     let (kind, name, detail) = described;
     let above = || parents.iter().filter_map(|parent| earlier.get(*parent));
     let row = above().map(|parent| parent.row + 1).max().unwrap_or(0);
-    // Below its leftmost parent if there is room, and a source beside all else: so the arrows that skip rows cross no box of another chain.
+    // Place a node below its leftmost parent if that is free, and a source in a new column, so that
+    // long arrows do not cross other chains.
     let beside_all = earlier.iter().map(|cell| cell.column + 1).max().unwrap_or(0);
     let is_free =
         |column: &usize| earlier.iter().all(|cell| cell.column != *column || cell.row < row);

@@ -1,4 +1,4 @@
-//! A topology as a picture in SVG.
+//! Renders a topology as SVG.
 
 mod layout;
 
@@ -7,10 +7,10 @@ use layout::{Cell, Kind, shortened};
 
 const BOX_WIDTH: usize = 240;
 const BOX_HEIGHT: usize = 46;
-/// Between boxes, and around them.
+/// Spacing between and around boxes.
 const GAP: usize = 30;
 
-/// The topics, global tables and steps of `topology` as boxes, with arrows where records go.
+/// Renders the topics, global tables and steps of `topology` as a data flow diagram.
 pub fn graph_svg(topology: &Topology, title: &str) -> String {
     let cells = layout::cells(topology);
     let width = cells.iter().map(|cell| corner(cell).0 + BOX_WIDTH).max().unwrap_or(0) + GAP;
@@ -30,12 +30,12 @@ pub fn graph_svg(topology: &Topology, title: &str) -> String {
     svg + "</svg>\n"
 }
 
-/// The upper left one.
+/// Returns the top-left corner.
 fn corner(cell: &Cell) -> (usize, usize) {
     (GAP + cell.column * (BOX_WIDTH + GAP), GAP + cell.row * (BOX_HEIGHT + GAP))
 }
 
-/// It goes across between two rows, and down where no box is: in the gap left of its target, if it skips rows of other boxes.
+/// Routes an arrow between rows. To skip occupied rows, it uses the gap left of its target.
 fn arrow(from: &Cell, to: &Cell) -> String {
     let ((from_x, from_y), (to_x, to_y)) = (corner(from), corner(to));
     let (x, y, target_x) = (from_x + BOX_WIDTH / 2, from_y + BOX_HEIGHT, to_x + BOX_WIDTH / 2);
@@ -65,7 +65,7 @@ fn drawn(cell: &Cell) -> String {
     )
 }
 
-/// Text as XML can hold it, which has no way to write most control characters.
+/// Escapes text for XML, which cannot represent most control characters.
 fn escaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
@@ -87,7 +87,7 @@ mod tests {
     use crate::StreamsBuilder;
 
     #[test]
-    fn every_box_has_its_own_spot_below_its_parents() {
+    fn boxes_are_below_parents_and_do_not_overlap() {
         let builder = StreamsBuilder::new();
         let (a, b) = (builder.stream::<String, String>("a"), builder.stream::<String, String>("b"));
         a.to("copy");
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn text_stays_text() {
+    fn escapes_text() {
         let builder = StreamsBuilder::new();
         builder.stream::<String, String>("<b>&\u{1}").to(&"é".repeat(99));
         let svg = graph_svg(&builder.build().unwrap(), "</title><script>");

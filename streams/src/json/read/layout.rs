@@ -1,6 +1,6 @@
-//! Reads the records of a topic, whose objects mostly have the same fields in the same order.
+//! Fast path for JSON objects that repeat the same fields in the same order.
 //!
-//! Of such an object only the values are read, into the map of the record before it if nobody else has that any more.
+//! Only the values are parsed. The previous record's map is reused if it is no longer shared.
 
 use super::{Reader, names, read_shared};
 use crate::{Map, Value};
@@ -8,12 +8,11 @@ use bytes::Bytes;
 use protocol::Str;
 use std::sync::Arc;
 
-/// Of a layout's text.
 const MAX_BYTES: usize = 2048;
-/// Objects of other layouts that are read before one of them is learned.
+/// Number of misses before a new layout is learned.
 const MISSES_TO_LEARN: u32 = 64;
 
-/// Gives what [`read_shared`] gives.
+/// A reader with the same results as [`read_shared`].
 #[derive(Debug, Default)]
 pub(crate) struct LayoutReader {
     layout: Option<Layout>,
@@ -27,7 +26,7 @@ struct Layout {
     fields: Vec<(Box<[u8]>, usize)>,
     end: Box<[u8]>,
     map: Arc<Map>,
-    /// In the order of the map, while an object is read.
+    /// Scratch space for the current object's values, in map order.
     values: Vec<Value>,
 }
 
@@ -53,12 +52,13 @@ impl LayoutReader {
 }
 
 impl Layout {
-    /// `value` was read from `text`. `None` unless it is an object that has fields, and no name twice.
+    /// Derives a layout from `text` and its parsed `value`, which must be a non-empty object
+    /// without duplicate names.
     fn of(text: &Bytes, value: &Value) -> Option<Layout> {
         let Value::Map(map) = value else { return None };
         let mut reader = Reader { text, at: 0, depth: 1 };
         let (mut fields, mut from, mut bytes) = (Vec::new(), 0, 0);
-        // A field begins behind the opening brace or a comma, and its value behind a colon.
+        // A field follows the opening brace or a comma, and its value follows a colon.
         while reader.next()? != b'}' {
             reader.at += 1;
             reader.next().filter(|next| *next == b'"')?;

@@ -2,7 +2,7 @@ use super::*;
 use crate::json::write;
 
 #[test]
-fn integers_of_any_length_come_back_digit_by_digit() {
+fn integers_of_any_length_round_trip() {
     let long = "7".repeat(500);
     for text in [
         "0",
@@ -45,7 +45,7 @@ fn with_short_doubles(value: Value) -> Value {
 }
 
 #[test]
-fn it_reads_what_serde_reads() {
+fn matches_serde_json() {
     use proptest::{prelude::*, test_runner::RngSeed};
     let pieces = r#"{ } [ ] , : "a" "\u017e\n" "ž" 1 -2.5 0 01 1. - true null fals " \ "\ "\ud800" {"b": + 1e5 "a-long-text-ž 999999999999999999.5 123456789012345678e1"#;
     let pieces: Vec<&str> = pieces.split(' ').chain([" ", "\n", "\u{1}"]).collect();

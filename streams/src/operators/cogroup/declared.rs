@@ -63,7 +63,8 @@ tests:
     }
 }
 
-/// A stream whose keys were changed, or are in another format, goes through the repartition topic `<step>-<from>`.
+/// A stream whose keys were changed, or are in another format, goes through the repartition topic
+/// `<step>-<from>`.
 fn member(
     step: &mut StepCompiler<'_, '_>,
     member: &CogroupMember,

@@ -40,7 +40,7 @@ struct Members {
 }
 
 impl Members {
-    /// A stream whose topic has keys in another format than that of the first goes through the repartition topic `<name>-<its index>`.
+    /// Repartitions each stream whose key format differs from the first's through `<name>-<index>`.
     fn partitioned_alike(mut self, graph: &mut GraphBuilder, name: &str, key: &Format) -> Members {
         let mut first = None;
         for (i, (node, _)) in self.streams.iter_mut().enumerate() {
@@ -53,8 +53,8 @@ impl Members {
         self
     }
 
-    /// A node for each stream, which all use the store `name`, and one that merges what they forward. As in Kafka, each stream has
-    /// its own stream time, by which its records are late.
+    /// Adds one node per stream, sharing the store `name`, and a merge node. As in Kafka, lateness
+    /// is judged by each stream's own stream time.
     fn node(
         self,
         graph: &mut GraphBuilder,
@@ -84,8 +84,8 @@ impl Members {
     }
 }
 
-/// Grouped streams that are aggregated into values of type `A`, in windows of the kind `W` unless that is `()`. Their topics must
-/// have the same number of partitions.
+/// Grouped streams that are aggregated into values of type `A`, in windows of the kind `W` unless
+/// that is `()`. Their topics must have the same number of partitions.
 pub struct CogroupedKStream<K, A, W = ()> {
     graph: Graph,
     members: Members,
@@ -122,7 +122,7 @@ impl<K: Datum, A: Datum, W> CogroupedKStream<K, A, W> {
 }
 
 impl<K: Datum, A: Datum> CogroupedKStream<K, A> {
-    /// One more stream, whose events `add` adds.
+    /// Adds another stream, whose events are aggregated by `add`.
     #[must_use]
     pub fn cogroup<V: Datum>(
         mut self,
@@ -140,21 +140,21 @@ impl<K: Datum, A: Datum> CogroupedKStream<K, A> {
         CogroupedKStream { graph: self.graph.clone(), members, types: PhantomData }
     }
 
-    /// Aggregates the events of each key, from `init` on, in the store `name`.
+    /// Aggregates the events of each key in the store `name`, starting from `init`.
     pub fn aggregate(&self, name: &str, init: A) -> KTable<K, A> {
         self.table(name, init, None)
     }
 }
 
 impl<K: Datum, A: Datum, W: FixedWindows> CogroupedKStream<K, A, W> {
-    /// Aggregates the events of each key and window, from `init` on, in the store `name`.
+    /// Aggregates the events of each key and window in the store `name`, starting from `init`.
     pub fn aggregate(&self, name: &str, init: A) -> KTable<Windowed<K>, A> {
         self.table(name, init, None)
     }
 }
 
 impl<K: Datum, A: Datum> CogroupedKStream<K, A, SessionWindows> {
-    /// Aggregates the events of each session in the store `name`; `merge` makes one of two sessions.
+    /// Aggregates the events of each session in the store `name`. `merge` combines two sessions.
     pub fn aggregate(
         &self,
         name: &str,

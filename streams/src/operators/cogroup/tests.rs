@@ -19,7 +19,7 @@ fn all_streams_change_one_aggregate() {
 }
 
 #[test]
-fn each_stream_is_late_by_its_own_time() {
+fn lateness_is_tracked_per_stream() {
     let builder = StreamsBuilder::new();
     let windows = TimeWindows::tumbling(ms(10)).unwrap().with_grace(ms(5)).unwrap();
     show(&both(&builder).windowed_by(windows).aggregate("a", String::new()));
@@ -28,7 +28,7 @@ fn each_stream_is_late_by_its_own_time() {
 }
 
 #[test]
-fn a_stream_that_lags_does_not_begin_an_expired_window_anew() {
+fn lagging_stream_does_not_reopen_expired_window() {
     let builder = StreamsBuilder::new();
     let windows = TimeWindows::tumbling(ms(10)).unwrap();
     show(&both(&builder).windowed_by(windows).aggregate("a", String::new()));
@@ -55,7 +55,7 @@ fn sliding_windows_and_sessions_span_the_streams() {
 }
 
 #[test]
-fn mistakes_are_named() {
+fn reports_spec_errors() {
     for (windows, from, add, message) in [
         ("tumbling: 1s", "rows", "agg", "cogroup.with[0].from: `rows` is a table: name a stream"),
         ("tumbling: 1s", "order", "agg", "did you mean `orders`?"),

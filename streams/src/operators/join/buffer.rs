@@ -1,7 +1,8 @@
-//! Records that wait in a store, in the order of their timestamps.
+//! A store-backed record buffer, ordered by timestamp.
 //!
-//! A row's key is the buffer's number (1 byte), the timestamp (8 bytes), the record's key and a sequence number (4 bytes). Two variables
-//! enclose the timestamps that the buffer has, so that no scan passes the rows that were removed before and behind them.
+//! A row's key is the buffer number (1 byte), the timestamp (8 bytes), the record's key and a
+//! sequence number (4 bytes). Two variables bound the buffered timestamps, so that scans skip the
+//! tombstones outside that range.
 
 use crate::Serde;
 use crate::operators::time_queue::{MAX_TAKEN_BYTES, ROW_OVERHEAD_BYTES};
@@ -15,7 +16,7 @@ use std::ops::RangeInclusive;
 const PREFIX_BYTES: usize = 1 + size_of::<i64>();
 const SEQUENCE_BYTES: usize = size_of::<u32>();
 
-/// A record that has waited, in bytes.
+/// A serialized buffered record.
 pub(super) struct Entry {
     pub time_ms: i64,
     pub key: Bytes,
@@ -25,7 +26,7 @@ pub(super) struct Entry {
 /// Several buffers may share a store. No timestamp is negative.
 #[derive(Clone, Copy)]
 pub(super) struct Buffer {
-    /// As an index into the task's stores.
+    /// Index into the task's stores.
     store: usize,
     number: u8,
     /// Both are `None` when the buffer is known to be empty.
@@ -39,7 +40,7 @@ impl Buffer {
         StoreDefinition::key_value(name, Serde::Bytes, Serde::Bytes)
     }
 
-    /// The buffer `number` in the `store`th of the node's stores.
+    /// Opens buffer `number` in the node's store at index `store`.
     pub(super) fn open(
         context: &mut Context<'_>,
         store: usize,
@@ -84,7 +85,8 @@ impl Buffer {
         Ok(())
     }
 
-    /// Removes and returns the records up to `until_ms`, the earliest first, as far as [`MAX_TAKEN_BYTES`] allows.
+    /// Removes and returns the records up to `until_ms`, the earliest first, as far as
+    /// [`MAX_TAKEN_BYTES`] allows.
     pub(super) fn take_until(
         &self,
         context: &mut Context<'_>,
@@ -131,7 +133,6 @@ impl Buffer {
         Ok(found)
     }
 
-    /// The timestamp of the last record.
     pub(super) fn last_time_ms(
         &self,
         context: &mut Context<'_>,
@@ -143,7 +144,7 @@ impl Buffer {
         Ok(last_ms)
     }
 
-    /// No record is outside of these.
+    /// Returns bounds on the buffered timestamps.
     pub(super) fn times_ms(&self, context: &Context<'_>) -> Option<RangeInclusive<i64>> {
         Some(context.load(self.earliest)?..=context.load(self.latest)?)
     }

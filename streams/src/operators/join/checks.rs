@@ -1,11 +1,11 @@
-//! What a declared join refuses: fields that it does not have, and keys that cannot match.
+//! Validates the fields and key types of a declarative join.
 
 use super::declared::Declared;
 use crate::app::{Flow, Shape, StepCompiler};
 use crate::{Serde, Type};
 
 impl Declared<'_> {
-    /// Refuses the optional fields that a join of `what` does not have.
+    /// Rejects optional fields that do not apply to a join of `what`.
     pub(super) fn only(
         &self,
         step: &mut StepCompiler<'_, '_>,
@@ -28,8 +28,8 @@ impl Declared<'_> {
         }
     }
 
-    /// `left` with the type of key that both sides are written with. Keys meet only if their bytes are the same; a side that is
-    /// repartitioned anyway, and whose keys are known only when the record is there, takes the type of the other.
+    /// Returns `left` with the key type common to both sides, since keys match by bytes. A side
+    /// with dynamic keys that is repartitioned anyway adopts the other side's type.
     pub(super) fn with_common_key(
         &self,
         step: &mut StepCompiler<'_, '_>,

@@ -12,7 +12,7 @@ use crate::{Serde, Type, Value};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The fields of any of the three.
+/// Fields shared by the three joins.
 pub(super) struct Declared<'a> {
     pub kind: Kind,
     pub with: &'a str,
@@ -146,7 +146,7 @@ impl Declared<'_> {
         Some(Flow { node, shape: Shape::Table, value, ..left })
     }
 
-    /// With the type of its results.
+    /// Compiles the joiner and returns it with its result type.
     pub(super) fn joiner(
         &self,
         step: &mut StepCompiler<'_, '_>,

@@ -5,7 +5,7 @@ use super::declared::Declared;
 use crate::app::{Flow, Operator, StepCompiler};
 use app_spec::operations::{Join, LeftJoin, OuterJoin};
 
-/// The fields that all three have.
+/// Extracts the fields shared by the three joins.
 macro_rules! declared {
     ($join:ident, $kind:expr, $foreign_key:expr) => {
         Declared {

@@ -60,7 +60,7 @@ impl Declared<'_> {
         Some(joined)
     }
 
-    /// The key of an event's row, which has the type `ty`.
+    /// Compiles the lookup key, which has the type `ty`.
     fn wanted_key(
         &self,
         step: &mut StepCompiler<'_, '_>,
@@ -112,7 +112,7 @@ pipelines: [{{name: p, from: {from}, steps: [{{name: j, {step}}}], to: {{topic: 
     }
 
     #[test]
-    fn a_key_in_json_is_found_however_it_was_written() {
+    fn json_key_lookup_ignores_formatting() {
         let step = r#"join: {with: all, foreignKey: "[value]", value: right}"#;
         let mut driver =
             TestDriver::new(compile_app(&app("key: json", "in", step)).unwrap()).unwrap();
@@ -121,7 +121,7 @@ pipelines: [{{name: p, from: {from}, steps: [{{name: j, {step}}}], to: {{topic: 
     }
 
     #[test]
-    fn mistakes_are_found_before_the_app_runs() {
+    fn detects_errors_at_compile_time() {
         let join = "join: {with: all, value: right}";
         for (table, from, step, message) in [
             ("", "all", "toStream: {}", "from: `all` is a global table"),

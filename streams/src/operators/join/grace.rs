@@ -1,4 +1,4 @@
-//! The grace period of a join with a versioned table: events wait, so that rows which come late are there when they are joined.
+//! Grace period for versioned table joins. Events are buffered so that late rows can arrive.
 
 use super::buffer::{Buffer, Entry};
 use super::{JoinError, Operand};
@@ -11,13 +11,13 @@ use crate::topology::{GraphBuilder, NodeId, Supplier};
 use bytes::BytesMut;
 use std::sync::Arc;
 
-/// Forwards each event once one has come that is later by the grace period, in the order of their timestamps.
+/// Forwards events in timestamp order, once stream time has passed their grace period.
 #[derive(Clone)]
 struct Delay {
     grace_ms: i64,
     key: Format,
     value: Format,
-    /// With the highest timestamp that was put. There from `init` on.
+    /// The buffer and the highest buffered timestamp. Set by `init`.
     buffer: Option<(Buffer, Variable)>,
 }
 

@@ -1,8 +1,10 @@
-//! Joins: of two streams (`streams`), of a stream and a table (`stream_table`), of two tables by their keys (`tables`) or by a foreign
-//! key (`foreign_key`). `declared` has them in YAML, and `global` the join with a global table.
+//! Joins: of two streams (`streams`), of a stream and a table (`stream_table`), of two tables by
+//! their keys (`tables`) or by a foreign key (`foreign_key`). `declared` has them in YAML, and
+//! `global` the join with a global table.
 //!
-//! Both sides of a join meet in one task, so their topics need the same number of partitions and the same partitioner; a stream whose
-//! keys were changed goes through a repartition topic first. The step's name begins the names of all its stores and topics.
+//! Both sides must be co-partitioned: their topics need the same partition count and partitioner. A
+//! stream whose keys were changed is repartitioned first. The step's name prefixes all its stores
+//! and topics.
 
 mod buffer;
 mod checks;
@@ -28,7 +30,7 @@ use crate::{Datum, Format, Type, Value};
 use operand::Operand;
 use std::sync::Arc;
 
-/// A join that cannot be.
+/// An invalid join.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum JoinError {
@@ -56,7 +58,7 @@ enum Kind {
 }
 
 impl Kind {
-    /// Whether a record of `side` has a result without a partner.
+    /// Returns whether an unmatched record of `side` produces a result.
     fn keeps(self, side: Side) -> bool {
         matches!((self, side), (Kind::Outer, _) | (Kind::Left, Side::Left))
     }
@@ -80,7 +82,7 @@ impl Side {
         }
     }
 
-    /// What is of this side and what is of the other, as left and right.
+    /// Orders `this` and `other` as (left, right).
     fn pair<T>(self, this: T, other: T) -> (T, T) {
         match self {
             Side::Left => (this, other),
@@ -94,10 +96,9 @@ impl Side {
     }
 }
 
-/// The result of a key, a left and a right value.
+/// Computes a result from the key and the left and right values.
 type JoinFn = Arc<dyn Fn(&Value, &Value, &Value) -> Result<Value, ProcessError> + Send + Sync>;
 
-/// What a join makes of two values.
 #[derive(Clone)]
 struct Joiner {
     kind: Kind,
@@ -116,7 +117,7 @@ impl Joiner {
         Joiner { kind, f, result: R::format() }
     }
 
-    /// Whether there is a result where these sides have a value.
+    /// Returns whether the non-null sides suffice for a result.
     fn has_result(&self, left: &Value, right: &Value) -> bool {
         match (left.is_null(), right.is_null()) {
             (false, false) => true,
@@ -126,7 +127,7 @@ impl Joiner {
         }
     }
 
-    /// Null where there is no result.
+    /// Returns null if there is no result.
     fn join(&self, key: &Value, (left, right): (&Value, &Value)) -> Result<Value, ProcessError> {
         if self.has_result(left, right) { (self.f)(key, left, right) } else { Ok(Value::Null) }
     }

@@ -1,14 +1,13 @@
-//! A side of a join, and how its records get to the task where they meet those of the other.
+//! Join operands and their co-partitioning.
 
 use super::Kind;
 use crate::processor::TableView;
 use crate::topology::{GraphBuilder, NodeId, StoreDefinition, StoreKind};
 use crate::{Datum, Format, KStream, KTable, Type};
 
-/// Most stores that one lookup of a row may read. A table that needs more gets a store of its own when it is joined.
+/// Maximum stores read per lookup. A joined table that would exceed it is materialized.
 const MAX_VIEW_STORES: usize = 16;
 
-/// A stream or table that is joined.
 #[derive(Clone)]
 pub(super) struct Operand {
     pub node: NodeId,
@@ -39,21 +38,21 @@ impl Operand {
         (self.key.type_of(), self.value.type_of())
     }
 
-    /// The format that a key needs in order to be written to the partition of this side's records.
+    /// Returns the key format that co-partitions with this side.
     pub(super) fn topic_key(&self, graph: &GraphBuilder) -> Format {
         let own = self.key.clone();
         if self.key_changed { own } else { graph.partition_key(self.node, own) }
     }
 
-    /// This stream, which is to be repartitioned also if its topic has keys in another format than that of `other`.
+    /// Marks this stream for repartitioning if its key format differs from that of `other`.
     pub(super) fn stream_to_meet(mut self, graph: &GraphBuilder, other: &Operand) -> Operand {
         self.key_changed |=
             !other.key_changed && self.topic_key(graph).partitions_unlike(&other.topic_key(graph));
         self
     }
 
-    /// This table, or, if its topic has keys in another format than that of `other`, a copy of it in the store `name`, behind a
-    /// repartition topic of that name.
+    /// Returns this table, or a copy repartitioned into the topic and store `name` if its key
+    /// format differs from that of `other`.
     pub(super) fn table_to_meet(
         self,
         graph: &mut GraphBuilder,
@@ -72,8 +71,8 @@ impl Operand {
         Operand { node: graph.keep_table_in(store, rows), ..self }
     }
 
-    /// A node at which this stream is partitioned as `other` is: behind the repartition topic `name`, if its keys were changed. Only an
-    /// inner join has no use for records without a key.
+    /// Returns a node co-partitioned with `other`, using the repartition topic `name` if the key
+    /// changed. Only an inner join drops null keys.
     pub(super) fn partitioned(
         &self,
         graph: &mut GraphBuilder,
@@ -93,7 +92,8 @@ impl Operand {
         node
     }
 
-    /// The node that forwards this table's changes, and its view. A table without a view is kept in the store `name`.
+    /// The node that forwards this table's changes, and its view. A table without a view is kept in
+    /// the store `name`.
     pub(super) fn viewed(&self, graph: &mut GraphBuilder, name: &str) -> (NodeId, TableView) {
         if let Some(view) =
             graph.view_of(self.node).filter(|view| view.store_count() <= MAX_VIEW_STORES)

@@ -15,8 +15,8 @@ use std::sync::Arc;
 const WINDOW_STORES: (usize, usize) = (0, 1);
 const UNMATCHED_STORE: usize = 2;
 
-/// Finds the pairs of one side's events. It forwards each with the left value as `value` and the right one as `old`; the node below
-/// joins them, so that a pair which cannot be joined fails alone.
+/// Finds matches for one side's events and forwards each pair with the left value in `value` and
+/// the right in `old`. The child node applies the joiner, so that a failure affects only one pair.
 #[derive(Clone)]
 pub(super) struct Pairs {
     step: Str,
@@ -25,7 +25,7 @@ pub(super) struct Pairs {
     windows: JoinWindows,
     key: Format,
     values: (Format, Format),
-    /// The highest timestamp that has reached either side. There from `init` on, as is `unmatched` unless the join is inner.
+    /// Highest timestamp seen on either side. Set by `init`, as is `unmatched` for non-inner joins.
     stream_time: Variable,
     unmatched: Option<Unmatched>,
 }
@@ -56,7 +56,7 @@ impl Processor for Pairs {
             context.forward(pair(side, record, Value::Null));
             return Ok(());
         }
-        // First, since it may fail: nothing else has changed then.
+        // Do this first, so that a failure leaves the state unchanged.
         let mut store = context.window_store(side.pick(WINDOW_STORES))?;
         store.put((&record.key, time_ms), &record.value, time_ms)?;
         if time_ms == stream_time_ms {
@@ -103,7 +103,7 @@ impl Pairs {
         side.pick((&self.values.0, &self.values.1))
     }
 
-    /// Forwards the events that can no longer get a partner, with the headers of `cause`.
+    /// Forwards unmatched events whose window has closed, with the headers of `cause`.
     fn forward_closed(
         &self,
         context: &mut Context<'_>,
@@ -123,7 +123,7 @@ impl Pairs {
         Ok(())
     }
 
-    /// Returns whether `record` has a partner.
+    /// Returns whether `record` matched.
     fn forward_pairs(
         &self,
         context: &mut Context<'_>,
@@ -135,7 +135,7 @@ impl Pairs {
             context.window_store(other.pick(WINDOW_STORES))?.fetch(&record.key, times_ms)?;
         let mut last_ms = None;
         while let Some(partner) = partners.next(context).transpose() {
-            // One that cannot be read must not take the events with it that were released before.
+            // An unreadable match must not discard the events already released.
             let Some(partner) = context.or_fail(partner)? else { continue };
             if let Err(message) = context.room.take(partners.last_bytes) {
                 context.stop(message);

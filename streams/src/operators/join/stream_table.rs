@@ -1,4 +1,5 @@
-//! Joins of a stream and a table: each event looks up the row of its key. A change of the table emits nothing.
+//! Joins of a stream and a table: each event looks up the row of its key. A change of the table
+//! emits nothing.
 
 use super::{JoinError, Joiner, Kind, Operand, Side, grace};
 use crate::operators::millis;
@@ -25,7 +26,8 @@ fn look_up(table: TableView, joiner: Joiner) -> Supplier {
     })
 }
 
-/// With a grace period, which [`grace::check`] has accepted, events wait in the store `<name>-buffer`.
+/// With a grace period, which [`grace::check`] has accepted, events wait in the store
+/// `<name>-buffer`.
 pub(super) fn add(
     graph: &mut GraphBuilder,
     name: &str,
@@ -43,8 +45,8 @@ pub(super) fn add(
 }
 
 impl<K: Datum, V: Datum> KStream<K, V> {
-    /// An event for each event whose key has a row in `table`: the latest row, or in a versioned table that of the event's time. Events
-    /// with a null key or value are dropped.
+    /// Inner-joins each event with its key's latest row in `table`, or the row as of the event's
+    /// time if the table is versioned. Events with a null key or value are dropped.
     ///
     /// ```
     /// let builder = streams::StreamsBuilder::new();
@@ -62,7 +64,7 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         self.joined(name, table, None, Joiner::new(Kind::Inner, f))
     }
 
-    /// [`KStream::join_table`] that keeps the events without a row, and those with a null key.
+    /// Like [`KStream::join_table`], but keeps unmatched events and null keys.
     pub fn left_join_table<W: Datum, R: Datum>(
         &self,
         name: &str,
@@ -72,8 +74,8 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         self.joined(name, table, None, Joiner::new(Kind::Left, f))
     }
 
-    /// [`KStream::join_table`] with a versioned table whose rows may come late. Each event waits until this stream has one that is later
-    /// by `grace`.
+    /// Like [`KStream::join_table`], for a versioned table with late rows. Each event is buffered
+    /// until this stream's time has advanced by `grace`.
     pub fn join_table_with_grace<W: Datum, R: Datum>(
         &self,
         name: &str,

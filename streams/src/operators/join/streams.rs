@@ -1,4 +1,4 @@
-//! Joins of two streams: each side keeps its events in a window store, and looks for partners in that of the other.
+//! Stream-stream joins. Each side keeps its events in a window store and searches the other's.
 
 use super::buffer::Buffer;
 use super::pairs::Pairs;
@@ -48,8 +48,8 @@ pub(super) fn add(
 }
 
 impl<K: Datum, V: Datum> KStream<K, V> {
-    /// An event for each pair of events of this stream and of `other` that have the same key and lie within `windows`. It has the later
-    /// timestamp of the two. Events with a null key or value are dropped.
+    /// Joins events of this stream and `other` that have the same key and fall within `windows`. A
+    /// result has the later of the two timestamps. Events with a null key or value are dropped.
     ///
     /// ```
     /// use std::time::Duration;
@@ -72,8 +72,8 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         self.join_stream(name, other, windows, Joiner::new(Kind::Inner, f))
     }
 
-    /// [`KStream::join`], and an event for each of this stream that has found no partner when later events have closed its window. One
-    /// with a null key is emitted at once.
+    /// Like [`KStream::join`], but also emits unmatched left events once later events close their
+    /// window. Left events with a null key are emitted immediately.
     pub fn left_join<W: Datum, R: Datum>(
         &self,
         name: &str,
@@ -84,7 +84,7 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         self.join_stream(name, other, windows, Joiner::new(Kind::Left, f))
     }
 
-    /// [`KStream::left_join`] that keeps the events of both streams.
+    /// Like [`KStream::left_join`], but emits the unmatched events of both streams.
     pub fn outer_join<W: Datum, R: Datum>(
         &self,
         name: &str,

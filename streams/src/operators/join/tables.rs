@@ -1,4 +1,5 @@
-//! Joins of two tables by their keys: a change of either side looks up the row of the other. The result has no store.
+//! Joins of two tables by their keys: a change of either side looks up the row of the other. The
+//! result has no store.
 
 use super::{Joiner, Kind, Operand, Side};
 use crate::processor::{Context, FoundRow, Lookup, ProcessError, TableView, pass_on, supply};
@@ -16,7 +17,7 @@ struct Tables {
 }
 
 impl Tables {
-    /// With the position of its first store.
+    /// Returns a side's view and the index of its first store.
     fn view(&self, side: Side) -> (&TableView, usize) {
         side.pick(((&self.left, 0), (&self.right, self.left.store_count())))
     }
@@ -25,7 +26,7 @@ impl Tables {
         self.left.stores().chain(self.right.stores())
     }
 
-    /// The latest row of one side; null, and earlier than any other, if there is none.
+    /// Returns a side's latest row, or null with the minimum timestamp if there is none.
     fn row(
         &self,
         context: &mut Context<'_>,
@@ -105,7 +106,7 @@ pub(super) fn add(
 }
 
 impl<K: Datum, V: Datum> KTable<K, V> {
-    /// A row for each key that both tables have. It is kept in no store, unless [`KTable::materialize`] follows.
+    /// Inner-joins two tables by key. Use [`KTable::materialize`] to store the result.
     ///
     /// ```
     /// let builder = streams::StreamsBuilder::new();
@@ -123,7 +124,7 @@ impl<K: Datum, V: Datum> KTable<K, V> {
         self.join_by_key(name, other, Joiner::new(Kind::Inner, f))
     }
 
-    /// [`KTable::join`] with a row for each key of this table.
+    /// Like [`KTable::join`], but keeps every key of this table.
     pub fn left_join<W: Datum, R: Datum>(
         &self,
         name: &str,
@@ -133,7 +134,7 @@ impl<K: Datum, V: Datum> KTable<K, V> {
         self.join_by_key(name, other, Joiner::new(Kind::Left, f))
     }
 
-    /// [`KTable::join`] with a row for each key of either table.
+    /// Like [`KTable::join`], but keeps every key of either table.
     pub fn outer_join<W: Datum, R: Datum>(
         &self,
         name: &str,

@@ -1,22 +1,23 @@
-//! The events of a left or outer join of streams that have no partner yet. They are emitted alone once their window has closed.
+//! Unmatched events of a left or outer stream join, which are emitted when their window closes.
 
 use super::buffer::{Buffer, Entry};
 use super::{JoinWindows, Side};
 use crate::processor::{Context, ProcessError};
 use crate::task::Variable;
 
-/// What both sides of a join share.
+/// State shared by both sides of a join.
 #[derive(Clone, Copy)]
 pub(super) struct Unmatched {
     windows: JoinWindows,
     left: Buffer,
     right: Buffer,
-    /// No event is emitted until the window of one with this timestamp has closed; `None` when none waits.
+    /// Nothing is emitted until the window for this timestamp closes. `None` if no event is
+    /// buffered.
     minimum_time: Variable,
 }
 
 impl Unmatched {
-    /// They are in the `store`th of the node's stores.
+    /// Opens the buffers in the node's store at index `store`.
     pub(super) fn open(
         context: &mut Context<'_>,
         step: &str,
@@ -44,8 +45,9 @@ impl Unmatched {
         Ok(())
     }
 
-    /// Removes and returns the events whose window has closed, now that an event of `side` has brought the join to `stream_time_ms`. They
-    /// are in Kafka's order: by time, right before left, by key.
+    /// Removes and returns the events whose window has closed, now that an event of `side` has
+    /// brought the join to `stream_time_ms`. They are in Kafka's order: by time, right before left,
+    /// by key.
     pub(super) fn take_closed(
         &self,
         context: &mut Context<'_>,
@@ -63,7 +65,7 @@ impl Unmatched {
             closed.extend(taken.into_iter().map(|entry| (side, entry)));
         }
         closed.sort_by_key(|(_, entry)| entry.time_ms);
-        // Where too many were closed for one record, the next takes more.
+        // Closed events beyond the per-record limit are released by the next record.
         let left_over = |side| {
             self.of(side).times_ms(context).is_some_and(|times| *times.start() < open_from_ms(side))
         };
@@ -76,9 +78,9 @@ impl Unmatched {
         Ok(closed)
     }
 
-    /// Kafka goes through the events of both sides in one order, until it has passed an open one of each side, and keeps the timestamp of
-    /// the one that it stops at: the next, or else the last of all. That decides when events are emitted, so this finds the same timestamp,
-    /// without going through them.
+    /// Computes the timestamp at which Kafka's scan would stop, without scanning. Kafka iterates
+    /// both sides in order until it has passed an open event of each, and keeps the next timestamp,
+    /// or the last if there is none. This determines when events are emitted.
     fn next_minimum_ms(
         &self,
         context: &mut Context<'_>,
@@ -91,7 +93,8 @@ impl Unmatched {
                 self.left.last_time_ms(context)?.max(self.right.last_time_ms(context)?);
             return Ok(last_open_ms.max(closed.last().map(|(_, entry)| entry.time_ms)));
         };
-        // An event that has closed may lie behind an open one of the side with the longer window, but never behind both.
+        // A closed event may follow an open one on the side with the longer window, but never on
+        // both sides.
         let (passed_ms, second_ms, other_ms) = if left_ms >= right_ms {
             (
                 left_ms,

@@ -1,4 +1,4 @@
-//! How far apart in time the events of two streams may be.
+//! Windows for stream-stream joins.
 
 use super::{JoinError, Side};
 use crate::operators::millis;
@@ -6,8 +6,8 @@ use crate::topology::StoreKind;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-/// A left event at time `t` is joined with the right events from `t - before` to `t + after`, both included. An event that comes out of
-/// order still finds its partners for the grace period.
+/// A left event at time `t` matches right events from `t - before` to `t + after`, inclusive.
+/// Out-of-order events still match during the grace period.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct JoinWindows {
     before_ms: i64,
@@ -16,12 +16,13 @@ pub struct JoinWindows {
 }
 
 impl JoinWindows {
-    /// At most `difference` apart, in either order, with no grace period.
+    /// Creates a symmetric window of `difference`, with no grace period.
     pub fn within(difference: Duration) -> JoinWindows {
         JoinWindows { before_ms: millis(difference), after_ms: millis(difference), grace_ms: 0 }
     }
 
-    /// Any window. With a negative `before_ms` it begins after the left event, and with a negative `after_ms` it ends before it.
+    /// Creates an arbitrary window. It starts after the left event if `before_ms` is negative, and
+    /// ends before it if `after_ms` is negative.
     pub fn from_millis(
         before_ms: i64,
         after_ms: i64,
@@ -36,7 +37,8 @@ impl JoinWindows {
         Ok(JoinWindows { before_ms, after_ms, grace_ms })
     }
 
-    /// The right event is at most `before` earlier and at most `after` later than the left one, with no grace period.
+    /// The right event is at most `before` earlier and at most `after` later than the left one,
+    /// with no grace period.
     pub fn around(before: Duration, after: Duration) -> JoinWindows {
         JoinWindows { before_ms: millis(before), after_ms: millis(after), grace_ms: 0 }
     }
@@ -46,18 +48,19 @@ impl JoinWindows {
         JoinWindows { grace_ms: millis(grace), ..self }
     }
 
-    /// The times of the partners of an event of `side`. As in Kafka, a bound before 1970 counts as 0.
+    /// Returns the time range that matches an event of `side`. As in Kafka, bounds are clamped
+    /// to 0.
     pub(super) fn partners_ms(self, side: Side, time_ms: i64) -> RangeInclusive<i64> {
         let from_ms = time_ms.saturating_sub(self.ahead_ms(side.other()));
         from_ms.max(0)..=time_ms.saturating_add(self.ahead_ms(side)).max(0)
     }
 
-    /// The time of the earliest event of `side` that may still get a partner.
+    /// Returns the earliest timestamp on `side` whose window is still open.
     pub(super) fn open_from_ms(self, side: Side, stream_time_ms: i64) -> i64 {
         stream_time_ms.saturating_sub(self.grace_ms).saturating_sub(self.ahead_ms(side))
     }
 
-    /// How much later than an event of `side` its partner may be.
+    /// Returns how far the window extends after an event of `side`.
     fn ahead_ms(self, side: Side) -> i64 {
         side.pick((self.after_ms, self.before_ms))
     }

@@ -1,18 +1,18 @@
-//! An update while it is held back, and its bytes in the store.
+//! A buffered update and its encoding.
 
 use crate::ProcessError;
 use crate::operators::parts;
 use crate::record::Headers;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
-/// What Kafka counts for each key beside what varies: its time, and the timestamp, offset and partition of its record.
+/// Kafka's fixed overhead per key: buffer time, timestamp, offset and partition.
 const FIXED_BYTES: usize = 28;
 
 #[derive(Debug, PartialEq)]
 pub(super) struct Held {
-    /// What it counts for against the limit of bytes.
+    /// Size charged against the byte limit.
     pub bytes: i64,
-    /// The old value of the key's first update that was held back.
+    /// The old value of the key's first buffered update.
     pub prior: Option<Bytes>,
     pub old: Option<Bytes>,
     pub value: Option<Bytes>,
@@ -31,7 +31,8 @@ impl Held {
         Held { bytes: i64::try_from(bytes).unwrap_or(i64::MAX), ..self }
     }
 
-    /// `bytes`, then the three values and the name and value of each header, each after its length (-1 for null).
+    /// Encodes `bytes`, then the three values and each header's name and value, length-prefixed (-1
+    /// for null).
     pub(super) fn encode(&self) -> Bytes {
         let mut out = BytesMut::new();
         out.put_i64(self.bytes);
@@ -59,7 +60,7 @@ mod tests {
     use protocol::Str;
 
     #[test]
-    fn an_update_is_read_as_it_was_written_and_any_bytes_are_safe() {
+    fn update_round_trips_and_decoding_never_panics() {
         let mut rng = fastrand::Rng::with_seed(1);
         for _ in 0..200 {
             let mut part = || rng.bool().then(|| Bytes::from(vec![rng.u8(..); rng.usize(..4)]));

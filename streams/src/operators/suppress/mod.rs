@@ -1,4 +1,4 @@
-//! `suppress`: holds back the updates of a table, and forwards only the latest of each key.
+//! `suppress`: buffers table updates and emits only the latest per key.
 //!
 //! ```
 //! use std::time::Duration;
@@ -29,7 +29,7 @@ use processor::Suppressor;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How much a task may hold back. The buffer is a store, so it needs no limit for the sake of memory.
+/// Per-task buffer limits. The buffer is a store, so they are not needed to bound memory.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BufferLimits {
     max_records: Option<u64>,
@@ -41,35 +41,35 @@ impl BufferLimits {
         BufferLimits::default()
     }
 
-    /// At most so many keys.
+    /// Limits the number of keys.
     #[must_use]
     pub fn with_max_records(self, records: u64) -> BufferLimits {
         BufferLimits { max_records: Some(records), ..self }
     }
 
-    /// At most so many bytes, counted as Kafka Streams counts them.
+    /// Limits the size in bytes, as Kafka Streams measures it.
     #[must_use]
     pub fn with_max_bytes(self, bytes: u64) -> BufferLimits {
         BufferLimits { max_bytes: Some(bytes), ..self }
     }
 }
 
-/// What happens when an update would exceed the [`BufferLimits`].
+/// Action when an update would exceed the [`BufferLimits`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum WhenFull {
-    /// The keys that have waited longest are forwarded before their time.
+    /// Emits the oldest keys early.
     EmitEarly,
-    /// The app stops, whatever its error handlers are.
+    /// Stops the app, regardless of its error handlers.
     Fail,
 }
 
-/// From when a key waits.
+/// Start of a key's wait.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Since {
-    /// The timestamp of its first update that is held back.
+    /// The timestamp of the first buffered update.
     FirstUpdate,
-    /// The end of its window. A deletion is not forwarded then: nothing of the key was.
+    /// The end of the window. Tombstones are dropped, since nothing was emitted for the key.
     WindowEnd,
 }
 
@@ -109,7 +109,7 @@ impl Suppression {
         }
     }
 
-    /// The store `name` has the time from which each key waits, and `<name>-by-time` its update.
+    /// The store `name` holds each key's buffer time, and `<name>-by-time` its update.
     fn node(self, graph: &mut GraphBuilder, name: &str, parent: NodeId) -> NodeId {
         graph.add_store(StoreDefinition::key_value(name, Serde::Bytes, Serde::Long));
         let (queue, types) = (TimeQueue::add_store(graph, name), graph.types_of(parent));
@@ -124,8 +124,8 @@ impl Suppression {
 }
 
 impl<K: Datum, V: Datum> KTable<K, V> {
-    /// Forwards the latest update of a key once stream time is `wait` past the first that was held back. The buffer is in the stores
-    /// `name` and `<name>-by-time`.
+    /// Forwards the latest update of a key once stream time is `wait` past the first that was held
+    /// back. The buffer is in the stores `name` and `<name>-by-time`.
     pub fn suppress_until_time_limit(
         &self,
         name: &str,
@@ -141,7 +141,8 @@ impl<K: Datum, V: Datum> KTable<K, V> {
 }
 
 impl<K: Datum, V: Datum> KTable<Windowed<K>, V> {
-    /// Forwards only the final result of each window, once its grace period is over. An update beyond the `limits` stops the app.
+    /// Forwards only the final result of each window, once its grace period is over. An update
+    /// beyond the `limits` stops the app.
     pub fn suppress_until_window_closes(
         &self,
         name: &str,

@@ -9,12 +9,11 @@ use crate::record::Record;
 use crate::{Context, ProcessError, Processor, Value, Variable, Window};
 use bytes::Bytes;
 
-/// The node's store of the time from which each key waits.
+/// Index of the store of buffer times by key.
 pub(super) const TIMES: usize = 0;
-/// Its store of updates by that time.
+/// Index of the store of updates by buffer time.
 pub(super) const UPDATES: usize = 1;
 
-/// How much is held back.
 #[derive(Clone, Copy)]
 struct Usage {
     records: i64,
@@ -49,14 +48,15 @@ impl Suppressor {
         Suppressor { settings, updates: TimeQueue::new(UPDATES), variables: None }
     }
 
-    /// Puts the update in place of the key's earlier one, whose time it keeps.
+    /// Replaces the key's buffered update, keeping the original buffer time.
     fn hold(
         &mut self,
         context: &mut Context<'_>,
         (key, record): (Bytes, Record),
         usage: &mut Usage,
     ) -> Result<(), ProcessError> {
-        // A row that cannot be serialized is absent, like one that cannot be computed: the update before it must not pass for the last.
+        // Treat an unserializable row as absent, so that the previous update is not emitted as
+        // final.
         let old = self.settings.value.write(&record.old).unwrap_or_default();
         let value = self.settings.value.write(&record.value).map_err(ProcessError::from);
         let value = context.or_fail(value)?.flatten();
@@ -88,7 +88,8 @@ impl Suppressor {
         Ok(())
     }
 
-    /// Forwards the keys that wait since `due_ms` or longer, and then what must make room. Fails if the buffer is too full after that.
+    /// Emits keys buffered at or before `due_ms`, then evicts as needed. Fails if the buffer is
+    /// still over its limit.
     fn release(
         &mut self,
         context: &mut Context<'_>,
@@ -153,7 +154,8 @@ impl Processor for Suppressor {
         };
         let held = self.hold(context, (key, record), &mut usage);
         match held.and_then(|()| self.release(context, due_ms, &mut usage)) {
-            // The table above has the update. Without it, an earlier one would be forwarded as the last.
+            // The upstream table already has the update. Skipping it would emit a stale one as
+            // final.
             Err(ProcessError::Record(message)) => context.stop(message),
             done => done?,
         }

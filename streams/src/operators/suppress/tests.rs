@@ -19,7 +19,7 @@ fn a_key_waits_from_its_first_update_and_deletions_are_forwarded() {
 }
 
 #[test]
-fn a_full_buffer_emits_what_has_waited_longest() {
+fn full_buffer_emits_oldest_keys() {
     // A row is 28 bytes, the topic's name, its key and its values.
     for limits in [
         BufferLimits::unbounded().with_max_records(2),
@@ -63,14 +63,14 @@ fn an_update_that_is_too_long_for_the_buffer_stops_the_app() {
 }
 
 #[test]
-fn late_updates_come_in_the_order_of_their_times() {
+fn late_updates_are_emitted_in_time_order() {
     let input = ["a=1@100", "b=1@95", "c=1@3", "d=1@93", "e=1@94", "f=1@2", "d=2@96", "g=1@110"];
     let written = run(for_10_ms(BufferLimits::unbounded(), WhenFull::Fail), &input);
     assert_eq!(written, ["c=1@3", "f=1@2", "d=2@96", "e=1@94", "b=1@95", "a=1@100"]);
 }
 
 #[test]
-fn a_window_is_final_after_its_grace_also_below_other_steps() {
+fn window_grace_applies_through_intermediate_steps() {
     let builder = StreamsBuilder::new();
     let windows = TimeWindows::tumbling(ms(10)).unwrap().with_grace(ms(5)).unwrap();
     let counts =
@@ -82,7 +82,7 @@ fn a_window_is_final_after_its_grace_also_below_other_steps() {
 }
 
 #[test]
-fn only_windows_close() {
+fn until_window_closes_requires_windows() {
     let table = StreamsBuilder::new().table::<Windowed<String>, String>("in", "t");
     let error = table.suppress_until_window_closes("s", BufferLimits::unbounded()).unwrap_err();
     assert_eq!(error, WindowError::NoWindows("s".to_owned()));

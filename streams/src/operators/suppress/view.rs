@@ -1,4 +1,4 @@
-//! Lookups in a suppressed table: a key whose update is held back has the row that it had before.
+//! Lookups in a suppressed table. A key with a buffered update returns its previous row.
 
 use super::Suppression;
 use super::held::Held;

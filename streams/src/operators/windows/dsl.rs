@@ -8,8 +8,8 @@ use std::marker::PhantomData;
 
 /// Events grouped by key and by windows of the kind `W`.
 ///
-/// A record for a window that is closed is dropped. Records with null values are aggregated, except in sliding windows: take an
-/// `Option` where there are any.
+/// A record for a window that is closed is dropped. Records with null values are aggregated, except
+/// in sliding windows: take an `Option` where there are any.
 #[derive(Debug)]
 pub struct WindowedKStream<K, V, W> {
     grouped: KGroupedStream<K, V>,
@@ -18,7 +18,8 @@ pub struct WindowedKStream<K, V, W> {
 }
 
 impl<K: Datum, V: Datum> KGroupedStream<K, V> {
-    /// Divides each group into [`crate::TimeWindows`], [`crate::SlidingWindows`], [`SessionWindows`] or [`crate::UnlimitedWindows`].
+    /// Divides each group into [`crate::TimeWindows`], [`crate::SlidingWindows`],
+    /// [`SessionWindows`] or [`crate::UnlimitedWindows`].
     pub fn windowed_by<W: Into<Windows>>(&self, windows: W) -> WindowedKStream<K, V, W> {
         let grouped = KGroupedStream::at(&self.graph, self.node);
         WindowedKStream { grouped, groups: WindowedGroups::new(windows), kind: PhantomData }
@@ -38,8 +39,8 @@ impl<K: Datum, V: Datum, W> WindowedKStream<K, V, W> {
         self.aggregated(name, Aggregation::count())
     }
 
-    /// Combines the values of each key and window, in the store `name`. `add` takes the value so far and the event's; it also merges
-    /// sessions.
+    /// Combines the values of each key and window, in the store `name`. `add` takes the value so
+    /// far and the event's; it also merges sessions.
     pub fn reduce(
         &self,
         name: &str,
@@ -56,7 +57,7 @@ impl<K: Datum, V: Datum, W> WindowedKStream<K, V, W> {
 }
 
 impl<K: Datum, V: Datum, W: FixedWindows> WindowedKStream<K, V, W> {
-    /// Aggregates the events of each key and window, from `init` on, in the store `name`.
+    /// Aggregates the events of each key and window in the store `name`, starting from `init`.
     pub fn aggregate<A: Datum>(
         &self,
         name: &str,
@@ -68,8 +69,8 @@ impl<K: Datum, V: Datum, W: FixedWindows> WindowedKStream<K, V, W> {
 }
 
 impl<K: Datum, V: Datum> WindowedKStream<K, V, SessionWindows> {
-    /// Aggregates the events of each session, in the store `name`. For each event, `merge` folds the sessions that it belongs to into
-    /// `init`, the earliest first; then `add` adds the event.
+    /// Aggregates the events of each session, in the store `name`. For each event, `merge` folds
+    /// the sessions that it belongs to into `init`, the earliest first; then `add` adds the event.
     pub fn aggregate<A: Datum>(
         &self,
         name: &str,

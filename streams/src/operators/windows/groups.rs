@@ -1,4 +1,4 @@
-//! The stores and the node of an aggregation in windows.
+//! The stores and node of a windowed aggregation.
 
 use super::processor::WindowAggregate;
 use super::{EmitStrategy, Windows};
@@ -9,7 +9,6 @@ use crate::topology::{GraphBuilder, NodeId, StoreDefinition, StoreKind, Supplier
 use crate::{Format, Serde, Type, Window};
 use std::sync::Arc;
 
-/// The records of a stream, by key and window.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct WindowedGroups {
     pub windows: Windows,
@@ -33,14 +32,15 @@ impl WindowedGroups {
         WindowedGroups { windows: windows.into(), emit: EmitStrategy::default() }
     }
 
-    /// Retentions are Kafka's defaults. They are part of the results: a late record is not merged with what has expired.
+    /// Uses Kafka's default retention. This affects results, as late records do not merge with
+    /// expired windows.
     pub(crate) fn store_kind(self) -> StoreKind {
         let Windowing { size_ms, closes_after_ms } = self.windows.windowing();
         let Some(size_ms) = size_ms else {
             return StoreKind::Session { retention_ms: closes_after_ms };
         };
         let further_ms = match (self.windows, self.emit) {
-            // A new sliding window is made of the one before it.
+            // A new sliding window is derived from the previous one.
             (Windows::Sliding(_), EmitStrategy::OnWindowUpdate) => size_ms,
             // Kafka's store for final results retains one millisecond more.
             (Windows::Sliding(_), EmitStrategy::OnWindowClose) => size_ms.saturating_add(1),
@@ -87,7 +87,7 @@ impl WindowedGroups {
         node
     }
 
-    /// The table that `node` makes of `flow`.
+    /// Returns the table that `node` produces from `flow`.
     pub(crate) fn table(node: NodeId, flow: Flow, value: Type) -> Flow {
         let table = Flow::new(node, Shape::Table, (Window::key_type(), value));
         Flow { key_in_window: Some(flow.key), ..table }

@@ -3,10 +3,10 @@
 use crate::Window;
 use std::time::Duration;
 
-/// Most windows that one record may belong to: each of them is read, written and forwarded.
+/// Maximum windows per record. Each one is read, written and forwarded.
 pub const MAX_WINDOWS_PER_RECORD: usize = 10_000;
 
-/// Windows that cannot be.
+/// An invalid window definition.
 #[derive(Clone, Debug, thiserror::Error, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum WindowError {
@@ -34,7 +34,7 @@ fn size_ms(size: Duration) -> Result<i64, WindowError> {
     Some(millis(size)?).filter(|ms| *ms > 0).ok_or(WindowError::Empty)
 }
 
-/// Windows of one size that start at fixed times, counted from 1970. They exclude their end.
+/// Fixed-size windows aligned to the Unix epoch. The end is exclusive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TimeWindows {
     pub(super) size_ms: i64,
@@ -43,12 +43,12 @@ pub struct TimeWindows {
 }
 
 impl TimeWindows {
-    /// Windows that follow each other: a record is in one.
+    /// Creates consecutive, non-overlapping windows.
     pub fn tumbling(size: Duration) -> Result<TimeWindows, WindowError> {
         TimeWindows::hopping(size, size)
     }
 
-    /// Windows that overlap: one starts every `advance`.
+    /// Creates overlapping windows that start every `advance`.
     pub fn hopping(size: Duration, advance: Duration) -> Result<TimeWindows, WindowError> {
         let (size_ms, advance_ms) = (size_ms(size)?, millis(advance)?);
         if !(1..=size_ms).contains(&advance_ms) {
@@ -60,12 +60,12 @@ impl TimeWindows {
         }
     }
 
-    /// A window takes records until stream time is `grace` past its end. Default: none.
+    /// Accepts records until stream time is `grace` past the window's end. Default: no grace.
     pub fn with_grace(self, grace: Duration) -> Result<TimeWindows, WindowError> {
         Ok(TimeWindows { grace_ms: millis(grace)?, ..self })
     }
 
-    /// The windows of a timestamp that is not negative, the earliest first.
+    /// Returns the windows containing a non-negative timestamp, earliest first.
     pub(super) fn containing(self, timestamp_ms: i64) -> impl Iterator<Item = Window> {
         let TimeWindows { size_ms, advance_ms, .. } = self;
         let first_ms = (timestamp_ms - (size_ms - advance_ms)).max(0) / advance_ms * advance_ms;
@@ -75,7 +75,8 @@ impl TimeWindows {
     }
 }
 
-/// Windows of one size that follow the records: one ends at each record, and one starts just after it. They include their end.
+/// Fixed-size windows aligned to records. One ends at each record and another starts just after it.
+/// The end is inclusive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SlidingWindows {
     pub(super) size_ms: i64,
@@ -88,7 +89,8 @@ impl SlidingWindows {
         Ok(SlidingWindows { size_ms: size_ms(time_difference)?, grace_ms: 0 })
     }
 
-    /// A window takes records until stream time is more than `grace` past its end. Default: none.
+    /// Accepts records until stream time is more than `grace` past the window's end. Default: no
+    /// grace.
     pub fn with_grace(self, grace: Duration) -> Result<SlidingWindows, WindowError> {
         Ok(SlidingWindows { grace_ms: millis(grace)?, ..self })
     }
@@ -102,12 +104,13 @@ pub struct SessionWindows {
 }
 
 impl SessionWindows {
-    /// A record belongs to the sessions from which it is `inactivity_gap` away at most.
+    /// Creates sessions that include any record within `inactivity_gap` of them.
     pub fn new(inactivity_gap: Duration) -> Result<SessionWindows, WindowError> {
         Ok(SessionWindows { gap_ms: millis(inactivity_gap)?, grace_ms: 0 })
     }
 
-    /// A session takes records until stream time is more than the gap and `grace` past its end. Default: none.
+    /// Accepts records until stream time is more than the gap plus `grace` past the session's end.
+    /// Default: no grace.
     pub fn with_grace(self, grace: Duration) -> Result<SessionWindows, WindowError> {
         Ok(SessionWindows { grace_ms: millis(grace)?, ..self })
     }
@@ -141,7 +144,7 @@ impl From<SessionWindows> for Windows {
     }
 }
 
-/// Windows that have one size, and are therefore never merged.
+/// Fixed-size windows, which are never merged.
 pub trait FixedWindows: Into<Windows> + Copy {}
 
 impl FixedWindows for TimeWindows {}

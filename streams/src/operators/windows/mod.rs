@@ -18,7 +18,8 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! `time`, `sliding` and `session` decide which windows a record changes; `processor` stores and forwards the changes.
+//! `time`, `sliding` and `session` decide which windows a record changes; `processor` stores and
+//! forwards the changes.
 
 mod declared;
 mod dsl;

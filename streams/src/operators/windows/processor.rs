@@ -1,4 +1,4 @@
-//! What aggregations in all kinds of windows share: stream time, late records, and when results are forwarded.
+//! Logic shared by windowed aggregations: stream time, late records and emit strategies.
 
 use super::{EmitStrategy, WindowedGroups, Windows, session, sliding, time};
 use crate::operators::Aggregation;
@@ -10,7 +10,7 @@ use bytes::{Buf, Bytes};
 
 /// The node's store of aggregates.
 pub(super) const AGGREGATES: usize = 0;
-/// Its store of the results of open windows, if they are forwarded when windows close.
+/// The store of pending results, when emitting on window close.
 const RESULTS: usize = 1;
 
 /// A change of one window's aggregate.
@@ -21,7 +21,6 @@ pub(super) struct Update {
     pub timestamp_ms: i64,
 }
 
-/// A record that is to be aggregated.
 pub(super) struct Arrival<'a> {
     pub record: &'a Record,
     pub aggregation: &'a Aggregation,
@@ -38,8 +37,8 @@ impl Arrival<'_> {
         (self.aggregation.add)(self.record, so_far, context.origin())
     }
 
-    /// Adds the record to the aggregate that a window has so far, with its timestamp. As in Kafka, the old value of a window that has
-    /// none is the initial aggregate.
+    /// Adds the record to a window's aggregate and updates its timestamp. As in Kafka, a new
+    /// window's old value is the initial aggregate.
     pub(super) fn update(
         &self,
         window: Window,
@@ -65,11 +64,12 @@ pub(crate) fn event_time(record: &Record) -> Result<i64, ProcessError> {
 pub(super) struct WindowAggregate {
     windows: Windows,
     aggregation: Aggregation,
-    /// The highest timestamp that has reached this node, which may be behind the task's stream time.
+    /// The highest timestamp that has reached this node, which may be behind the task's stream
+    /// time.
     observed: Option<Variable>,
-    /// By the end and the start of their windows, then by key.
+    /// Ordered by window end, window start and key.
     results: Option<TimeQueue>,
-    /// Kept between records for its memory.
+    /// Reused across records to avoid allocation.
     updates: Vec<Update>,
 }
 
@@ -80,7 +80,8 @@ impl WindowAggregate {
         WindowAggregate { windows, aggregation, observed: None, results, updates: Vec::new() }
     }
 
-    /// Advances the node's stream time to the record's, and returns the earliest end of a window that is open then.
+    /// Advances the node's stream time to the record's, and returns the earliest end of a window
+    /// that is open then.
     fn observe(&mut self, context: &mut Context<'_>, record: &Record) -> Result<i64, ProcessError> {
         let (timestamp_ms, windowing) = (event_time(record)?, self.windows.windowing());
         // Neither the end of a window nor the millisecond after it may overflow.
@@ -96,7 +97,8 @@ impl WindowAggregate {
         Ok(close_ms + i64::from(matches!(self.windows, Windows::Time(_))))
     }
 
-    /// The last update is stored first: if a merged session is too large, its parts stay.
+    /// Stores the last update first, so that the original sessions survive if the merged one is too
+    /// large.
     fn store(&mut self, context: &mut Context<'_>, key: &Value) -> Result<(), ProcessError> {
         let Some((last, others)) = self.updates.split_last() else { return Ok(()) };
         let others = others.iter().filter(|other| other.window != last.window);
@@ -135,7 +137,7 @@ impl WindowAggregate {
 
 impl Processor for WindowAggregate {
     fn process(&mut self, context: &mut Context<'_>, record: Record) -> Result<(), ProcessError> {
-        // Of Kafka's aggregations in windows, only the sliding one leaves out null values.
+        // In Kafka, only sliding windows drop null values.
         let is_sliding = matches!(self.windows, Windows::Sliding(_));
         if record.key.is_null() || (is_sliding && record.value.is_null()) {
             context.drop_record();
@@ -144,7 +146,7 @@ impl Processor for WindowAggregate {
         let first_open_end_ms = self.observe(context, &record)?;
         let arrival =
             Arrival { record: &record, aggregation: &self.aggregation, first_open_end_ms };
-        // Nothing is stored before all aggregates are computed, so that a record on which a function fails is in no window.
+        // Compute all aggregates before storing any, so that a failed record affects no window.
         self.updates.clear();
         match self.windows {
             Windows::Time(windows) => time::aggregate(

@@ -5,7 +5,8 @@ use super::processor::{AGGREGATES, Arrival, Update};
 use crate::processor::with_value;
 use crate::{Context, ProcessError, Value, Window};
 
-/// Merges the sessions near the record into one, and adds the record to it. Those sessions are deleted first.
+/// Merges the sessions near the record into one, and adds the record to it. Those sessions are
+/// deleted first.
 pub(super) fn aggregate(
     windows: SessionWindows,
     arrival: &Arrival<'_>,
@@ -39,8 +40,8 @@ pub(super) fn aggregate(
 
 /// The sessions within the gap of the record, the latest first.
 ///
-/// A key's sessions are more than the gap apart, so the search ends at one that does not start after the record. Going on would mean
-/// reading past the deletions of all that this session has been.
+/// A key's sessions are more than the gap apart, so the search stops at the first one that does not
+/// start after the record. Continuing would scan the tombstones of that session's earlier versions.
 fn near(
     windows: SessionWindows,
     arrival: &Arrival<'_>,

@@ -1,8 +1,9 @@
 //! Sliding windows (`KStreamSlidingWindowAggregate`).
 //!
-//! A record has a *left* window, which ends at it, and a *right* window, which starts one millisecond after it and exists once it has
-//! a record. Records before the first whole window, the *early* ones, share the left window that starts at 0. The timestamp of a
-//! stored window is that of its latest record.
+//! A record has a *left* window, which ends at it, and a *right* window, which starts one
+//! millisecond after it and exists once it has a record. Records before the first whole window, the
+//! *early* ones, share the left window that starts at 0. The timestamp of a stored window is that
+//! of its latest record.
 
 use super::processor::{AGGREGATES, Arrival, Update};
 use super::{MAX_WINDOWS_PER_RECORD, SlidingWindows};
@@ -14,11 +15,11 @@ struct Stored {
     latest_ms: i64,
 }
 
-/// What a record does to the window that starts at the given time.
+/// A record's effect on the window that starts at the given time.
 enum Step<'a> {
-    /// It is added to this aggregate, or to the initial one.
+    /// Adds the record to this aggregate, or to the initial one.
     Add(i64, Option<&'a Stored>),
-    /// It is not in the window, which is new and has the same records as this one had.
+    /// Creates the window as a copy of this one, without the record.
     Copy(i64, &'a Stored),
 }
 
@@ -60,7 +61,8 @@ pub(super) fn aggregate(
     Ok(())
 }
 
-/// The record's right window, the windows that it is in, and the last one that ends before it: those that exist, the latest first.
+/// The record's right window, the windows that it is in, and the last one that ends before it:
+/// those that exist, the latest first.
 fn around(
     size_ms: i64,
     arrival: &Arrival<'_>,
@@ -89,13 +91,15 @@ fn exists(stored: &[Stored], start_ms: i64) -> bool {
     stored.iter().any(|window| window.start_ms == start_ms)
 }
 
-/// The record's right window, if it is missing and `last`, the latest window that the record is in, has later records.
+/// The record's right window, if it is missing and `last`, the latest window that the record is in,
+/// has later records.
 fn right_window<'a>(stored: &[Stored], last: Option<&'a Stored>, now_ms: i64) -> Option<Step<'a>> {
     let last = last.filter(|last| last.latest_ms > now_ms && !exists(stored, now_ms + 1))?;
     Some(Step::Copy(now_ms + 1, last))
 }
 
-/// In Kafka's order: the windows that exist from the latest down, the previous record's right window, the left and the right one.
+/// In Kafka's order: the windows that exist from the latest down, the previous record's right
+/// window, the left and the right one.
 fn steps(stored: &[Stored], now_ms: i64, size_ms: i64) -> Vec<Step<'_>> {
     let left_ms = now_ms - size_ms;
     let containing =
@@ -104,7 +108,7 @@ fn steps(stored: &[Stored], now_ms: i64, size_ms: i64) -> Vec<Step<'_>> {
         containing().map(|window| Step::Add(window.start_ms, Some(window))).collect();
     let left = containing().find(|window| window.start_ms == left_ms);
     if left.is_some_and(|left| left.latest_ms >= now_ms) {
-        // A record with the same timestamp has made all other windows.
+        // An earlier record with the same timestamp created all other windows.
         return steps;
     }
     // The window whose latest record is the previous one.
@@ -126,7 +130,8 @@ fn steps(stored: &[Stored], now_ms: i64, size_ms: i64) -> Vec<Step<'_>> {
     steps
 }
 
-/// In Kafka's order: the right windows that exist from the earliest up, the record's, the previous record's, and the shared window.
+/// In Kafka's order: the right windows that exist from the earliest up, the record's, the previous
+/// record's, and the shared window.
 fn early_steps(stored: &[Stored], now_ms: i64) -> Vec<Step<'_>> {
     let containing = || stored.iter().filter(|window| (1..=now_ms).contains(&window.start_ms));
     let mut steps: Vec<_> =

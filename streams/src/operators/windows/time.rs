@@ -12,7 +12,7 @@ pub(super) fn aggregate(
 ) -> Result<(), ProcessError> {
     for window in windows {
         let store = context.window_store(AGGREGATES)?;
-        // In a cogroup, another stream may be so far ahead that the window has left the store.
+        // In a cogroup, another stream may be so far ahead that the window has expired.
         if window.end_ms < arrival.first_open_end_ms || !store.retains(window.start_ms) {
             context.drop_record();
             continue;

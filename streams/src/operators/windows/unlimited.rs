@@ -3,7 +3,8 @@
 use super::{FixedWindows, WindowError, Windows};
 use crate::Window;
 
-/// One window for each key, which ends at `i64::MAX` and so never closes. Records before its start are in no window.
+/// One window for each key, which ends at `i64::MAX` and so never closes. Records before its start
+/// are in no window.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct UnlimitedWindows {
     start_ms: i64,
@@ -40,7 +41,7 @@ mod tests {
     use crate::{StreamsBuilder, TestDriver};
 
     #[test]
-    fn the_window_takes_every_record_from_its_start_on_however_late() {
+    fn accepts_arbitrarily_late_records_after_start() {
         assert_eq!(UnlimitedWindows::starting_at(-1), Err(WindowError::NegativeStart(-1)));
         let builder = StreamsBuilder::new();
         let grouped = builder.stream::<String, String>("in").group_by_key("g");

@@ -9,7 +9,7 @@ use crate::task::TaskStores;
 use crate::topology::StoreKind;
 use std::ops::{Bound, RangeBounds};
 
-/// One value for each key. Scans go by the order of the keys' bytes.
+/// A store with one value per key. Scans are in key byte order.
 #[derive(Debug)]
 pub struct KeyValueStore<'a> {
     stores: &'a mut TaskStores,
@@ -24,7 +24,7 @@ impl<'a> KeyValueStore<'a> {
         }
     }
 
-    /// The value of `key`, and its timestamp (ms).
+    /// Returns the value and timestamp (ms) of `key`.
     pub fn get(&self, key: &Value) -> Result<Option<(Value, i64)>, ProcessError> {
         let store = self.stores.definition(self.store)?;
         if key.is_null() {
@@ -48,17 +48,17 @@ impl<'a> KeyValueStore<'a> {
         self.stores.put_value(self.store, &key, value, timestamp_ms)
     }
 
-    /// The rows of a range of keys; `..` is all of them.
+    /// Scans a range of keys. Use `..` for all rows.
     pub fn range(&self, keys: impl RangeBounds<Value>) -> Result<Rows, ProcessError> {
         Ok(Rows::new(self.store, self.key_range(keys)?))
     }
 
-    /// [`KeyValueStore::range`] from the highest key down.
+    /// Like [`KeyValueStore::range`], in descending order.
     pub fn reverse_range(&self, keys: impl RangeBounds<Value>) -> Result<Rows, ProcessError> {
         Ok(Rows::new(self.store, self.key_range(keys)?.descending()))
     }
 
-    /// The rows whose keys' bytes begin with `prefix`.
+    /// Scans the rows whose serialized keys start with `prefix`.
     pub fn prefix(&self, prefix: &[u8]) -> Rows {
         Rows::new(self.store, KeyRange::prefix(prefix.to_vec().into()))
     }

@@ -1,6 +1,7 @@
-//! The stores as processors see them: one file for each kind, over the bytes of [`TaskStores`].
+//! Typed stores for processors, built on the byte-level [`TaskStores`].
 //!
-//! A row has the same key in the engine and in the changelog, which is the key that Kafka Streams writes there.
+//! A row has the same key in the engine and in the changelog, which is the key that Kafka Streams
+//! writes there.
 
 mod key_value;
 mod retention;
@@ -34,18 +35,19 @@ pub struct Row {
     pub timestamp_ms: i64,
 }
 
-/// The rows of a scan. It borrows nothing: a processor may forward and write while it reads. Rows that were returned may be changed or
-/// removed freely; whether the scan sees a change of a later row is not defined.
+/// An iterator over a scan. It borrows nothing, so a processor may forward and write while
+/// iterating. Rows already returned may be changed or removed. Whether changes to later rows are
+/// visible is unspecified.
 #[derive(Debug)]
 pub struct Rows {
     scan: Scan,
-    /// The range of bytes may hold rows of longer keys, which begin as this one does.
+    /// Filters out longer keys with the same prefix.
     key_bytes: Option<usize>,
-    /// Of rows with a window: the times that are wanted and retained.
+    /// Requested and unexpired time range, for windowed rows.
     times_ms: RangeInclusive<i64>,
-    /// The latest start that is wanted of a session, whose time is its end.
+    /// Latest requested session start. A session's time is its end.
     last_start_ms: i64,
-    /// Of the key and value of the row that was returned last.
+    /// Size of the last returned row's key and value.
     pub(crate) last_bytes: usize,
 }
 
@@ -60,7 +62,7 @@ impl Rows {
         }
     }
 
-    /// Reads few rows ahead, however large they are.
+    /// Limits read-ahead to a few rows, which may be large.
     pub(crate) fn in_short_pages(self) -> Rows {
         Rows { scan: self.scan.in_short_pages(), ..self }
     }
@@ -92,7 +94,6 @@ impl Rows {
     }
 }
 
-/// What the key of a row says.
 struct KeyParts {
     key: Bytes,
     window: Option<Window>,

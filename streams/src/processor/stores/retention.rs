@@ -1,8 +1,9 @@
-//! How rows leave a store that keeps them for a time.
+//! Row expiry in stores with a retention period.
 //!
-//! A row has expired once the store has one that is later by the retention; readers do not see it from then on. It is removed by a
-//! sweep: each put looks at a few more rows of the store, so the work does not grow with its size. The removals are written to the
-//! changelog like any other, so that a changelog is only compacted and never loses a commit to the brokers' retention.
+//! A row expires, and becomes invisible, once the store has a row that is newer by the retention
+//! period. An incremental sweep removes it: each put checks a few rows, so the cost is independent
+//! of store size. Removals are written to the changelog, which therefore needs only compaction and
+//! never loses a commit to broker retention.
 
 use super::{KeyParts, versioned};
 use crate::processor::ProcessError;
@@ -10,15 +11,15 @@ use crate::store::KeyRange;
 use crate::task::{Scan, TaskStores, Variable, Variables};
 use crate::topology::{StoreDefinition, StoreKind};
 
-/// Rows that a sweep looks at for each put. It has to be faster than rows are added.
+/// Rows swept per put. The sweep must outpace insertion.
 const SWEPT_ROWS_PER_PUT: usize = 4;
-/// Least time of the store between the beginnings of two sweeps.
+/// Minimum store time between the starts of two sweeps.
 const MIN_SWEEP_INTERVAL_MS: i64 = 1_000;
 
-/// What a store needs to expire its rows.
+/// Expiry state of a store.
 #[derive(Debug)]
 pub(crate) struct Retention {
-    /// `None` for a store that keeps all.
+    /// `None` for unlimited retention.
     retention_ms: Option<i64>,
     /// The latest time of a row that was put.
     newest: Variable,
@@ -62,7 +63,7 @@ impl Retention {
         u32::try_from(next).unwrap_or_default()
     }
 
-    /// Advances the store's time to that of a row that was put, which is not negative, and sweeps on.
+    /// Advances the store's time to a new row's non-negative time, and continues the sweep.
     pub(super) fn after_put(
         stores: &mut TaskStores,
         store: usize,
@@ -87,8 +88,8 @@ impl Retention {
         Ok(())
     }
 
-    /// The sweep that is under way, or a new one if half the retention has passed. A task begins with one, since its predecessors may
-    /// have lived too briefly for any.
+    /// Returns the current sweep, or starts one if half the retention has passed. A new task always
+    /// starts one, since its predecessors may have been too short-lived to sweep.
     fn take_sweep(&mut self, store: usize, newest_ms: i64) -> Option<Scan> {
         if self.sweep.is_some() {
             return self.sweep.take();

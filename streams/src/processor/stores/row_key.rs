@@ -10,12 +10,12 @@ const SHORT_BYTES: usize = 64;
 pub(super) struct RowKey {
     length: usize,
     short: [u8; SHORT_BYTES],
-    /// Has all of a key that is not short.
+    /// Holds the whole key if it exceeds the inline buffer.
     long: Vec<u8>,
 }
 
 impl RowKey {
-    /// The bytes of `key`, which is not null, in `format`.
+    /// Serializes the non-null `key` in `format`.
     #[inline]
     pub(super) fn new(format: &Format, key: &Value) -> Result<RowKey, FormatError> {
         let mut bytes = RowKey { length: 0, short: [0; SHORT_BYTES], long: Vec::new() };
@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_has_the_bytes_of_the_format_and_what_is_appended_at_any_length() {
+    fn encodes_key_and_suffix_at_any_length() {
         let texts = (0..2 * SHORT_BYTES).map(|length| Value::from("x".repeat(length)));
         let keys = texts.flat_map(|text| [(Serde::String, text.clone()), (Serde::Json, text)]);
         for (serde, key) in keys.chain([(Serde::Long, Value::Int(-2))]) {

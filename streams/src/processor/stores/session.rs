@@ -11,7 +11,8 @@ use std::ops::RangeInclusive;
 
 const SUFFIX_BYTES: usize = 2 * size_of::<i64>();
 
-/// Values by key and session. No session starts before 1970, and the timestamp of a row is its session's end.
+/// A store of values by key and session. Start times are non-negative, and a row's timestamp is its
+/// session's end.
 #[derive(Debug)]
 pub struct SessionStore<'a> {
     stores: &'a mut TaskStores,
@@ -27,7 +28,7 @@ impl<'a> SessionStore<'a> {
         }
     }
 
-    /// The value of exactly this session.
+    /// Returns the value of exactly this session.
     pub fn get(&self, key: &Value, session: Window) -> Result<Option<Value>, ProcessError> {
         let store = self.stores.definition(self.store)?;
         let is_retained = session.end_ms >= Retention::oldest_ms(self.stores, self.store);
@@ -36,7 +37,8 @@ impl<'a> SessionStore<'a> {
         Ok(found.map(|(value, _)| store.value.read(Some(&value))).transpose()?)
     }
 
-    /// Puts a value; null removes the session. Returns false, and puts nothing, when the session ends earlier than the store retains.
+    /// Puts a value, or removes the session if it is null. Returns `false` without writing if the
+    /// session has expired.
     pub fn put(
         &mut self,
         (key, session): (&Value, Window),
@@ -58,7 +60,7 @@ impl<'a> SessionStore<'a> {
         Ok(true)
     }
 
-    /// The sessions of `key` that overlap `times_ms`, in the order of their ends.
+    /// Returns the sessions of `key` that overlap `times_ms`, ordered by end time.
     pub fn find_sessions(
         &self,
         key: &Value,
@@ -67,7 +69,7 @@ impl<'a> SessionStore<'a> {
         self.of_key(key, times_ms, false)
     }
 
-    /// [`SessionStore::find_sessions`], the latest first.
+    /// Like [`SessionStore::find_sessions`], latest first.
     pub fn backward_find_sessions(
         &self,
         key: &Value,
@@ -90,7 +92,7 @@ impl<'a> SessionStore<'a> {
         let rows = Rows::new(self.store, KeyRange { descending, ..KeyRange::new(low..=high) });
         Ok(Rows {
             last_bytes: 0,
-            // A session leaves a deletion behind whenever it grows: reading ahead would mean reading past them all.
+            // Each session extension leaves a tombstone, and read-ahead would scan them all.
             scan: rows.scan.without_reading_ahead(),
             key_bytes: Some(key.len()),
             times_ms: first_end_ms..=last_end_ms,

@@ -1,8 +1,10 @@
-//! Versioned stores: the values that a key has had, each valid from its timestamp until that of the next.
+//! Versioned stores: the values that a key has had, each valid from its timestamp until that of the
+//! next.
 //!
-//! A row's key is the key's length (4 bytes), the key, and the time at which the version ended (8 bytes); that of the latest version is
-//! [`LATEST`]. So the latest version is read without a scan, and any other is the first row behind the time that is asked for. A row's
-//! timestamp is the time at which the version began. Its value begins with a byte that says whether the version is a deletion.
+//! A row's key is the key length (4 bytes), the key and the version's end time (8 bytes), which is
+//! [`LATEST`] for the latest version. The latest version is thus a point lookup, and any other is
+//! the first row after the requested time. A row's timestamp is the version's start time. The first
+//! value byte flags a deletion.
 
 use super::{KeyParts, Retention, key_to_write, wrong_kind};
 use crate::Value;
@@ -18,19 +20,19 @@ const LATEST: u64 = u64::MAX;
 const DELETED: u8 = 0;
 const PRESENT: u8 = 1;
 
-/// What became of a version that was put.
+/// Outcome of putting a version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum VersionPut {
-    /// It is the key's latest.
+    /// The version is the key's latest.
     Latest,
-    /// It came out of order: the key has a later version, which begins at this time.
+    /// The version is out of order and is superseded at this time.
     ValidTo(i64),
-    /// It is older than the store's history, and was not put.
+    /// The version is older than the history retention and was dropped.
     TooLate,
 }
 
-/// Values by key and time. The history reaches back from the latest timestamp that was put, under any key.
+/// A store of values by key and time. History is retained relative to the store's latest timestamp.
 #[derive(Debug)]
 pub struct VersionedStore<'a> {
     stores: &'a mut TaskStores,
@@ -51,13 +53,14 @@ impl<'a> VersionedStore<'a> {
         }
     }
 
-    /// The latest value of `key`, and its timestamp (ms).
+    /// Returns the latest value of `key` and its timestamp (ms).
     pub fn get(&self, key: &Value) -> Result<Option<(Value, i64)>, ProcessError> {
         let Some(key) = self.key_bytes(key)? else { return Ok(None) };
         self.read(self.latest(&key)?)
     }
 
-    /// The value that `key` had at `time_ms`, and its timestamp. Before the history begins, only the latest version is found.
+    /// Returns the value of `key` as of `time_ms`, and its timestamp. Outside the history
+    /// retention, only the latest version can be found.
     pub fn get_as_of(
         &mut self,
         key: &Value,
@@ -78,7 +81,7 @@ impl<'a> VersionedStore<'a> {
         Ok(self.latest(&key)?.is_some_and(|latest| latest.from_ms > time_ms))
     }
 
-    /// Puts the version that begins at `time_ms`, in place of one that begins then; null is a deletion.
+    /// Puts or replaces the version that starts at `time_ms`. Null is a deletion.
     pub fn put(
         &mut self,
         key: &Value,
@@ -124,7 +127,7 @@ impl<'a> VersionedStore<'a> {
         Ok(found.map(|(stored, from_ms)| Version { stored, from_ms }))
     }
 
-    /// With the time at which it ended. The latest version is left out.
+    /// Returns the version and its end time. Excludes the latest version.
     fn first_ending_after(
         &mut self,
         key: &[u8],
@@ -178,13 +181,13 @@ pub(super) fn split_key(row: &Bytes) -> Option<KeyParts> {
     Some(KeyParts { key, window: None, time_ms })
 }
 
-/// What a scan shows of a row: the value of a latest version.
+/// Returns the row's value if it is a latest version, the only kind that scans expose.
 pub(super) fn latest_value(row: &[u8], stored: &Bytes) -> Option<Bytes> {
     value_of(stored).filter(|_| is_latest(row))
 }
 
-/// Whether the row is a key's latest version, and a deletion from before `oldest_ms`. A sweep's copy of the row may be stale, so this
-/// reads it again.
+/// Whether the row is a key's latest version, and a deletion from before `oldest_ms`. A sweep's
+/// copy of the row may be stale, so this reads it again.
 pub(super) fn is_expired_deletion(
     stores: &TaskStores,
     store: usize,

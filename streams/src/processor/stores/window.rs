@@ -1,5 +1,5 @@
-//! Window stores. A row's key is the key, the window's start (8 bytes) and a sequence number (4 bytes), which is 0 unless the store keeps
-//! duplicates.
+//! Window stores. A row's key is the key, the window's start (8 bytes) and a sequence number (4
+//! bytes), which is 0 unless the store keeps duplicates.
 
 use super::row_key::RowKey;
 use super::{KeyParts, Retention, Rows, null_key, wrong_kind};
@@ -13,7 +13,7 @@ use std::ops::RangeInclusive;
 
 const SUFFIX_BYTES: usize = size_of::<i64>() + size_of::<u32>();
 
-/// Values by key and window start. No window starts before 1970.
+/// A store of values by key and window start. Start times are non-negative.
 #[derive(Debug)]
 pub struct WindowStore<'a> {
     stores: &'a mut TaskStores,
@@ -35,7 +35,8 @@ impl<'a> WindowStore<'a> {
         start_ms >= Retention::oldest_ms(self.stores, self.store)
     }
 
-    /// The value of a window, and its timestamp (ms). A store with duplicates is read by [`WindowStore::fetch`].
+    /// Returns a window's value and timestamp (ms). Use [`WindowStore::fetch`] for a store with
+    /// duplicates.
     pub fn get(&self, key: &Value, start_ms: i64) -> Result<Option<(Value, i64)>, ProcessError> {
         if key.is_null() {
             return Ok(None);
@@ -48,8 +49,8 @@ impl<'a> WindowStore<'a> {
         self.stores.get_value(self.store, &row)
     }
 
-    /// Puts a value; null removes the window, unless the store keeps duplicates. Returns false, and puts nothing, when the window is
-    /// older than the store retains.
+    /// Puts a value. Null removes the window, unless the store keeps duplicates. Returns `false`
+    /// without writing if the window has expired.
     pub fn put(
         &mut self,
         (key, start_ms): (&Value, i64),
@@ -71,12 +72,13 @@ impl<'a> WindowStore<'a> {
         Ok(true)
     }
 
-    /// The windows of `key` that start within `starts_ms`, the earliest first; duplicates in the order in which they were put.
+    /// Returns the windows of `key` that start within `starts_ms`, earliest first. Duplicates are
+    /// in insertion order.
     pub fn fetch(&self, key: &Value, starts_ms: RangeInclusive<i64>) -> Result<Rows, ProcessError> {
         self.of_key(key, starts_ms, false)
     }
 
-    /// [`WindowStore::fetch`], the latest first.
+    /// Like [`WindowStore::fetch`], latest first.
     pub fn backward_fetch(
         &self,
         key: &Value,
@@ -85,7 +87,7 @@ impl<'a> WindowStore<'a> {
         self.of_key(key, starts_ms, true)
     }
 
-    /// The windows of all keys that start within `starts_ms`. It reads the whole store.
+    /// Returns the windows of all keys that start within `starts_ms`. Scans the whole store.
     pub fn fetch_all(&self, starts_ms: RangeInclusive<i64>) -> Rows {
         Rows { times_ms: self.retained(starts_ms), ..Rows::new(self.store, KeyRange::new(..)) }
     }
@@ -105,7 +107,7 @@ impl<'a> WindowStore<'a> {
         Ok(Rows { key_bytes, times_ms, ..Rows::new(self.store, range) })
     }
 
-    /// What the keys of all its rows begin with.
+    /// Returns the prefix shared by all rows of `key`.
     #[inline]
     fn key(&self, key: &Value) -> Result<RowKey, ProcessError> {
         let store = self.stores.definition(self.store)?;
@@ -115,7 +117,7 @@ impl<'a> WindowStore<'a> {
         Ok(RowKey::new(&store.key, key)?)
     }
 
-    /// No row is later than the store's time: a range that ends there takes in few rows of longer keys.
+    /// No row is later than the store's time. Clamping to it excludes most rows of longer keys.
     fn retained(&self, starts_ms: RangeInclusive<i64>) -> RangeInclusive<i64> {
         let oldest_ms = Retention::oldest_ms(self.stores, self.store);
         let newest_ms = Retention::newest_ms(self.stores, self.store).unwrap_or(i64::MAX);

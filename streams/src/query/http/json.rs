@@ -1,4 +1,4 @@
-//! Answers and errors in JSON.
+//! JSON responses and errors.
 
 use crate::query::lookup::{Blob, kind_name};
 use crate::query::{Answer, AnswerRow, InputPosition, MAX_BYTES, QueryError, Queryable};
@@ -17,7 +17,7 @@ fn fields<const N: usize>(fields: [(&'static str, Value); N]) -> Map {
     present.map(|(name, value)| (Str::from_static(name), value)).collect()
 }
 
-/// Without the fields that are null.
+/// Builds an object, omitting null fields.
 fn object<const N: usize>(all: [(&'static str, Value); N]) -> Value {
     Value::Map(Arc::new(fields(all)))
 }
@@ -26,7 +26,7 @@ fn int(number: Option<impl Into<i64>>) -> Value {
     number.map_or(Value::Null, |number| Value::Int(number.into()))
 }
 
-/// The value with text for what JSON does not have.
+/// Converts values that JSON cannot represent to strings.
 fn printable(value: &Value) -> Value {
     match value {
         Value::Bytes(bytes) => Value::from(Blob(bytes.clone()).to_string()),
@@ -91,7 +91,7 @@ pub(super) fn rows(answer: &Answer<Value, Value>) -> Response {
     respond(StatusCode::OK, &body)
 }
 
-/// The answer to a query for a key.
+/// Builds the response to a key query.
 pub(super) fn one_row(answer: &Answer<Value, Value>) -> Response {
     let (status, mut body) = match answer.rows.as_slice() {
         [found] => (StatusCode::OK, row(found)),

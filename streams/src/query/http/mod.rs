@@ -1,4 +1,4 @@
-//! Queries over HTTP: the listener here, `routes`, their `parameters`, and `json` for what they return.
+//! The HTTP query listener, with its `routes`, `parameters` and `json` responses.
 
 mod json;
 mod parameters;
@@ -14,11 +14,12 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use transport::Properties;
 
-/// What the clients of the port may take, other workers among them.
+/// Connection limits, which also apply to other workers.
 const LIMITS: Limits = Limits { connections: 256, request_timeout: Duration::from_secs(10) };
 
-/// The port at which a worker takes queries, from people and from the app's other workers; see
-/// [`crate::Worker::start_with_listener`]. It is open unless [`QueryListener::protected`] says otherwise.
+/// The listener for queries from clients and the app's other workers. See
+/// [`crate::Worker::start_with_listener`]. It is unauthenticated unless configured with
+/// [`QueryListener::protected`].
 #[derive(Debug)]
 pub struct QueryListener {
     listener: TcpListener,
@@ -28,7 +29,7 @@ pub struct QueryListener {
     peers: Peers,
 }
 
-/// Why there is no listener.
+/// An error creating the listener.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ListenError {
@@ -45,8 +46,8 @@ pub enum ListenError {
 }
 
 impl QueryListener {
-    /// `advertised` is the `host:port` at which other workers reach this one (Kafka's `application.server`); by default, the address
-    /// that is bound.
+    /// `advertised` is the `host:port` at which other workers reach this one (Kafka's
+    /// `application.server`); by default, the address that is bound.
     pub async fn bind(
         addr: SocketAddr,
         advertised: Option<&str>,
@@ -65,11 +66,12 @@ impl QueryListener {
         Ok(QueryListener { listener, addr, advertised, access: None, peers: Peers::plain() })
     }
 
-    /// With `rest.authentication=cluster` among the keys of Kafka's clients, the port has TLS, and a query needs a login of the cluster
-    /// at `bootstrap` with DescribeConfigs on the application's group. With `optional`, queries without TLS need neither.
+    /// Secures the listener. With the property `rest.authentication=cluster`, it uses TLS, and
+    /// callers must authenticate against the cluster at `bootstrap` and have DescribeConfigs on the
+    /// application's group. With `optional`, plaintext queries are exempt.
     ///
     /// # Errors
-    /// When a key is wrong, or there is no certificate for the port.
+    /// If a property is invalid or the listener has no certificate.
     pub fn protected(
         self,
         properties: &Properties,
@@ -80,17 +82,17 @@ impl QueryListener {
         Ok(QueryListener { access, peers, ..self })
     }
 
-    /// The way to the other workers, whose ports are taken to be like this one.
+    /// Returns a client for the other workers, assuming that they have the same listener settings.
     pub(crate) fn peers(&self) -> Peers {
         self.peers.clone()
     }
 
-    /// The address that is bound.
+    /// Returns the bound address.
     pub fn addr(&self) -> SocketAddr {
         self.addr
     }
 
-    /// The client id by which the worker makes its address known in the group.
+    /// Returns the client id that advertises the worker's address to the group.
     pub(crate) fn client_id(&self, application_id: &str) -> String {
         owners::client_id(application_id, &self.advertised)
     }

@@ -1,4 +1,4 @@
-//! Keys, times and options, as they are written in a URL.
+//! Parses keys, times and options from a URL.
 
 use crate::query::lookup::{Blob, Selection};
 use crate::query::{Query, QueryError};
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::ops::{Bound, RangeInclusive};
 use std::str::FromStr;
 
-/// The parameters of a request. One without a value counts as absent.
+/// Query parameters. Empty values are treated as absent.
 #[derive(Debug, serde::Deserialize)]
 #[serde(transparent)]
 pub(super) struct Parameters(BTreeMap<String, String>);
@@ -47,7 +47,7 @@ impl Parameters {
         self.parsed(name, wanted, |text| text.parse().ok().or_else(|| date(text).ok()))
     }
 
-    /// `from` and `to`.
+    /// Parses `from` and `to`.
     pub(super) fn times_ms(&self) -> Result<RangeInclusive<i64>, QueryError> {
         Ok(self.time_ms("from")?.unwrap_or(0)..=self.time_ms("to")?.unwrap_or(i64::MAX))
     }
@@ -76,7 +76,7 @@ impl Parameters {
     }
 }
 
-/// The key that `text` stands for in the format of `store`.
+/// Parses `text` as a key of `store`.
 pub(super) fn key(text: &str, store: &StoreDefinition) -> Result<Value, QueryError> {
     let (key, wanted) = match store.key.type_of() {
         Type::String => return Ok(Value::text(text)),

@@ -1,4 +1,4 @@
-//! The routes. None of them changes anything.
+//! Read-only query routes.
 
 use super::json;
 use super::parameters::{self, Parameters};
@@ -22,7 +22,6 @@ const OF_ROWS: &[&str] = &["from", "to", "order", "limit", "after", "partition"]
 
 type Reply = Result<Response, QueryError>;
 
-/// What a request has to pass.
 struct Checks {
     guard: Guard,
     access: Option<Arc<Access>>,

@@ -56,7 +56,7 @@ fn counts(parts: &[Part], existing: &[(&'static str, i32)]) -> Result<Vec<i32>, 
 }
 
 #[test]
-fn a_repartition_topic_takes_the_number_of_the_topic_that_it_is_joined_with() {
+fn repartition_topic_matches_joined_topic() {
     let parts: [Part; 3] =
         [(&["a"], false, &["r1"]), (&["r1", "b"], true, &["r2"]), (&["r2"], true, &[])];
     assert_eq!(counts(&parts, &[("a", 8), ("b", 3)]), Ok(vec![3, 3]));
@@ -79,7 +79,7 @@ fn the_topics_of_a_foreign_key_join_follow_their_readers() {
 }
 
 #[test]
-fn topics_of_users_may_differ_only_where_there_is_no_state() {
+fn partition_counts_may_differ_only_without_state() {
     let existing = [("a", 2), ("b", 5)];
     assert_eq!(counts(&[(&["a", "b"], false, &["r1"])], &existing), Ok(vec![5]));
     let error = counts(&[(&["a", "b"], true, &[])], &existing).unwrap_err();

@@ -1,4 +1,5 @@
-//! The header of changelog records: which commit a record belongs to, and under which claim it was written.
+//! The header of changelog records: which commit a record belongs to, and under which claim it was
+//! written.
 
 use super::Ending;
 use crate::store::meta::{MetaError, Progress, get_text, put_text};
@@ -7,19 +8,19 @@ use std::collections::BTreeSet;
 
 const FLAG_LAST: u8 = 1;
 const FLAG_COMPENSATION: u8 = 2;
-/// The offset of the writer's claim comes last. Readers that do not know the flag leave it out.
+/// The writer's claim offset is appended. Older readers ignore it.
 const FLAG_CLAIMED: u8 = 4;
 const FLAG_IS_CLAIM: u8 = 8;
-/// Behind the claim there are the leader epochs of the progress.
+/// The progress's leader epochs follow the claim.
 const FLAG_EPOCHS: u8 = 16;
-/// Behind everything else there are the variables of the progress.
+/// The progress's variables come last.
 const FLAG_VARIABLES: u8 = 32;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Header {
     pub commit: u64,
     pub incarnation: u64,
-    /// The incarnation whose attempt at the commit is taken back.
+    /// The incarnation whose commit attempt is rolled back.
     pub compensates: Option<u64>,
     pub ending: Option<Ending>,
     /// Offset of the writer's claim in this changelog.

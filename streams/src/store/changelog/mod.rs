@@ -1,26 +1,27 @@
-//! Changelogs: a commit as records, and records as state again.
+//! Encodes commits as changelog records and restores state from them.
 //!
-//! A task writes, at each commit, the latest value of every key that changed, to the changelog of its store. All
-//! records of one commit carry its number and the task's incarnation in the header [`COMMIT_HEADER`]; the last one in
-//! each changelog also carries the stores that the commit touches and the input positions that it includes. So a
-//! rebuilt store is always at a commit's end, knows the input it includes, and no input is counted twice.
+//! On each commit, a task writes the latest value of every changed key to its store's changelog.
+//! Each record carries the commit number and the task's incarnation in [`COMMIT_HEADER`]. The last
+//! record in each changelog also lists the commit's stores and input positions. A restored store is
+//! therefore always at a commit boundary, and no input is counted twice.
 //!
-//! A crash can leave a commit unfinished at the end of a changelog. Whoever restores does not apply it, and before
-//! anything else writes a *compensation*: the values from before for the keys it touched, since compaction may
-//! later remove the older records of these keys. So all that is followed by something else may be applied in order,
-//! and only the end of a changelog needs judging.
+//! A crash can leave an unfinished commit at the end of a changelog. Restoration skips it and first
+//! writes a *compensation* with the previous values of its keys, since compaction may remove their
+//! older records. Everything before the tail of a changelog can therefore be applied in order, and
+//! only the tail needs checking.
 //!
-//! Before its first commit a task *claims* its changelogs: a record that says so is written to each, right behind what
-//! the task has read (else it reads again). From there on, only what is written under that claim counts; what a worker
-//! writes that was stalled and does not know that its partitions are another's is passed over by every reader, and its
-//! keys are written again. Nobody has to be asked who is right: the order of the records in the changelog decides.
+//! Before its first commit, a task *claims* each changelog by writing a record that must land
+//! directly after the last one it read. Otherwise it reads again. From then on, only writes under
+//! that claim are valid. Readers skip a zombie worker's writes, and the affected keys are
+//! rewritten. Changelog order alone determines ownership.
 //!
-//! A commit that changes no row still has positions and variables. They are in the header of a *progress record*, whose key no store
-//! has. In a transaction every commit ends with one.
+//! A commit that changes no row still has positions and variables. They are in the header of a
+//! *progress record*, whose key no store has. In a transaction every commit ends with one.
 //!
-//! Workers of release 0.1, which know no claims, take a claim for the first row of the commit that follows it.
+//! Workers of release 0.1 do not support claims, and treat one as the first row of the next commit.
 //!
-//! Keys and values are those of Kafka Streams (plain key, plain value, the timestamp in the record).
+//! Keys and values are those of Kafka Streams (plain key, plain value, the timestamp in the
+//! record).
 
 mod header;
 mod progress;
@@ -35,19 +36,18 @@ pub(crate) use reader::ChangelogReader;
 use reader::End;
 use std::collections::BTreeSet;
 
-/// Name of the header that says which commit a changelog record belongs to.
+/// Name of the header that identifies a changelog record's commit.
 pub const COMMIT_HEADER: &str = "vltava.commit";
 
 /// Key of a claim, followed by the claimant's incarnation.
 const CLAIM_KEY: &str = "vltava.claim.";
 
-/// Timestamp of records that are written when they are made.
+/// Sentinel that makes the producer use the current time.
 pub(crate) const NOW: i64 = -1;
 
 /// A commit's number, and the incarnation of the task that attempted it.
 pub(crate) type CommitId = (u64, u64);
 
-/// A record for a changelog topic.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct ChangelogRecord {
     /// Index of the store within the task.
@@ -58,7 +58,7 @@ pub(crate) struct ChangelogRecord {
     pub header: Bytes,
 }
 
-/// The stores a commit touches and what it includes.
+/// A commit's stores and progress.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Ending {
     pub stores: BTreeSet<Str>,
@@ -74,12 +74,12 @@ pub(crate) struct Change {
     pub timestamp_ms: i64,
 }
 
-/// The record by which a task claims a changelog, in the name of its new incarnation. It removes a key that no store
-/// has, so that compaction removes it in time.
+/// Builds the record that claims a changelog for a new incarnation. It is a tombstone for an unused
+/// key, so compaction eventually removes it.
 ///
-/// `next` is the number of the task's next commit, unless that one `compensates` another. Readers of this release need
-/// neither. Those that do not know claims must find the commits before it whole, and one that is to be compensated
-/// unfinished.
+/// `next` is the number of the task's next commit, unless it `compensates` another. Both exist only
+/// for readers without claim support, which must see earlier commits as complete and the
+/// compensated one as unfinished.
 pub(crate) fn claim_record(
     store: usize,
     incarnation: u64,
@@ -93,8 +93,8 @@ pub(crate) fn claim_record(
     ChangelogRecord { store, key, value: None, timestamp_ms: NOW, header: header.encode() }
 }
 
-/// The records of one commit (or, with `compensates`, of a compensation), in the order in which they must be written.
-/// `claims` are the offsets of the writer's claims, one a store; -1 for none.
+/// Returns the records of a commit or compensation in write order. `claims` has the writer's claim
+/// offset per store, or -1 for none.
 pub(crate) fn commit_records(
     names: &[Str],
     claims: &[i64],
@@ -107,7 +107,8 @@ pub(crate) fn commit_records(
     let stores: BTreeSet<Str> =
         changes.iter().filter_map(|change| names.get(change.store).cloned()).collect();
     let ending = Ending { stores, progress: progress.clone() };
-    // A compensation has the number of what it compensates, so that a later number always means a later commit.
+    // A compensation reuses the compensated commit's number, so a higher number always means a
+    // later commit.
     let commit = compensates.map_or(progress.commit, |id| id.0);
     let header = |store: usize, ending: Option<Ending>| {
         let (incarnation, compensates) = (progress.incarnation, compensates.map(|id| id.1));
@@ -129,26 +130,27 @@ pub(crate) fn commit_records(
     records
 }
 
-/// A row as a changelog has it: key, value or removal, timestamp (ms).
+/// A changelog row: key, value or tombstone, and timestamp (ms).
 pub(crate) type Row = (Bytes, Option<Bytes>, i64);
 
-/// What the end of a task's changelogs comes to.
+/// Result of resolving the tails of a task's changelogs.
 #[derive(Debug, Default)]
 pub(crate) struct Restored {
     /// Rows to apply: store, row.
     pub rows: Vec<(usize, Row)>,
-    /// What the stores include after that; `None` when the changelogs say nothing.
+    /// Progress after applying the rows, if the changelogs have any.
     pub progress: Option<Progress>,
-    /// Keys whose present values must be written as a compensation, and the commit that it compensates.
+    /// Keys whose present values must be written as a compensation, and the commit that it
+    /// compensates.
     pub unfinished: Option<(CommitId, Vec<(usize, Bytes)>)>,
-    /// Keys whose latest record was written under a claim that no longer held: their present values must be written
-    /// again, since compaction keeps the latest record.
+    /// Keys last written under a superseded claim. Their current values must be rewritten, since
+    /// compaction keeps the latest record.
     pub stale: Vec<(usize, Bytes)>,
     /// The highest commit number that was seen.
     pub highest: u64,
 }
 
-/// Judges the ends of all changelogs of a task; `names` are its stores, one a reader.
+/// Resolves the tails of a task's changelogs. `names` has one store name per reader.
 pub(crate) fn finish(names: &[Str], mut readers: Vec<ChangelogReader>) -> Restored {
     let unfinished = unfinished_commit(names, &readers);
     let mut restored = Restored::default();
@@ -176,21 +178,22 @@ pub(crate) fn finish(names: &[Str], mut readers: Vec<ChangelogReader>) -> Restor
     restored
 }
 
-/// For each reader, the rows that it holds of a commit which is known to be finished. The changelogs need not be read to their ends: if a
-/// later commit is known and this one was taken back, its compensation is still to be read.
+/// Takes each reader's buffered rows from a commit known to be finished. This is safe before the
+/// end of the changelogs: if the commit was rolled back before a later one, its compensation is
+/// still to be read.
 pub(crate) fn take_finished(names: &[Str], readers: &mut [ChangelogReader]) -> Vec<Vec<Row>> {
     let unfinished = unfinished_commit(names, readers);
     readers.iter_mut().map(|reader| reader.take_finished(unfinished)).collect()
 }
 
-/// The progress of the latest commit. After an edit that has joined subtopologies, the changelogs were written by several tasks, which have
-/// no input in common: then it is that of each one's latest commit. An earlier commit of the same task adds nothing, not even a variable that
-/// was removed since.
+/// Returns the latest commit's progress. After an edit merges subtopologies, the changelogs come
+/// from several tasks with disjoint inputs, and their latest commits are combined. Earlier commits
+/// of the same task are ignored, including variables removed since.
 fn latest_progress(mut included: Vec<Progress>) -> Option<Progress> {
     included.sort_by_key(|progress| progress.commit);
     let mut latest = included.pop()?;
     for other in included.into_iter().rev() {
-        // The parts of a state that is being written again have no positions.
+        // Intermediate commits of a state rewrite have no positions.
         let is_of_another_task = !latest.positions.is_empty()
             && !other.positions.is_empty()
             && other.positions.keys().all(|input| !latest.positions.contains_key(input));
@@ -203,8 +206,8 @@ fn latest_progress(mut included: Vec<Progress>) -> Option<Progress> {
     Some(latest)
 }
 
-/// The latest commit, if a changelog lacks records of it. Only that one can be unfinished: a commit begins only after the one
-/// before is in all changelogs.
+/// Returns the latest commit if a changelog lacks some of its records. Earlier commits are
+/// complete, since each starts only after its predecessor is in all changelogs.
 fn unfinished_commit(names: &[Str], readers: &[ChangelogReader]) -> Option<CommitId> {
     let latest = readers.iter().filter_map(ChangelogReader::open_commit).max()?;
     let ending = readers.iter().find_map(|reader| reader.ending(latest));

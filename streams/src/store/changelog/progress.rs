@@ -1,4 +1,4 @@
-//! Progress records: changelog records that are no rows, and are written for their commit header alone.
+//! Progress records, which carry only a commit header and no row.
 
 use super::{Change, NOW};
 use bytes::Bytes;
@@ -6,14 +6,14 @@ use protocol::Uuid;
 
 const PREFIX: &str = "vltava.progress.";
 
-/// Removes a key that no store has, which readers of every release take for a row that changes nothing.
+/// Builds a tombstone for an unused key, which every release treats as a no-op.
 pub(crate) fn passing_progress(store: usize, incarnation: u64) -> Change {
     let key = Bytes::from(format!("{PREFIX}{incarnation:016x}"));
     Change { store, key, value: None, timestamp_ms: NOW }
 }
 
-/// Has a value, so that compaction keeps it until the next one. Behind a transaction's marker the last record of a changelog may be
-/// compacted, and a removal would vanish with the positions in its header.
+/// Builds a record with a value, so that compaction retains it until the next one. A tombstone
+/// followed by a transaction marker could be compacted away with its positions.
 pub(crate) fn lasting_progress(store: usize, changelog: Uuid) -> Change {
     let key = Bytes::from(format!("{PREFIX}{changelog}"));
     Change { store, key, value: Some(Bytes::new()), timestamp_ms: NOW }

@@ -1,4 +1,4 @@
-//! Reads one store's changelog: which rows may be applied, and which are held back or passed over.
+//! Reads a store's changelog and decides which rows to apply, buffer or skip.
 
 use super::header::Header;
 use super::{CommitId, Ending, Row};
@@ -7,14 +7,15 @@ use crate::store::meta::Progress;
 use bytes::Bytes;
 use std::collections::BTreeSet;
 
-/// A commit, or a compensation, whose records are held back until it is known whether it was finished.
+/// A commit or compensation, buffered until it is known whether it finished.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Group {
     commit: u64,
     incarnation: u64,
     rows: Vec<Row>,
     ending: Option<Ending>,
-    /// From where a reader must read to hold these rows again, and the group's last record: each an offset with the latest claim there.
+    /// Positions to reread these rows from, and of the group's last record, as (offset, latest
+    /// claim).
     from: (i64, i64),
     last: (i64, i64),
 }
@@ -34,11 +35,11 @@ impl Group {
 /// How the last commit in a changelog ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum End {
-    /// With all its records, as far as they are for this changelog; also if there is no commit.
+    /// All of this changelog's records are present, or there is no commit.
     Complete,
     /// Some of its records are missing, here or in another changelog.
     Unfinished,
-    /// It was unfinished, and has been taken back.
+    /// The commit was unfinished and has been rolled back.
     Compensated,
 }
 
@@ -48,17 +49,17 @@ pub(crate) struct ChangelogReader {
     pub(super) tail: Option<Group>,
     /// A compensation of the tail.
     compensation: Option<Group>,
-    /// What the rows that were given out include.
+    /// Progress of the rows released so far.
     pub(super) included: Option<Progress>,
     /// The highest commit number seen.
     pub(super) highest: u64,
     /// Records whose header could not be read.
     pub(crate) unreadable: u64,
-    /// Offset of the latest claim known, -1 for none. Records that were written under an earlier one do not count.
+    /// Offset of the latest known claim, or -1. Records written under an earlier claim are ignored.
     claim: i64,
     /// The commit that was read last, and the offset of its first record.
     run: Option<(CommitId, i64)>,
-    /// Keys whose latest record does not count.
+    /// Keys whose latest record was ignored.
     pub(super) stale: BTreeSet<Bytes>,
 }
 
@@ -77,14 +78,15 @@ impl ChangelogReader {
         }
     }
 
-    /// A reader that goes on from a checkpoint.
+    /// Creates a reader that resumes from a checkpoint.
     pub(crate) fn resumed(resume: &Resume) -> ChangelogReader {
         let (highest, included) = (resume.highest, resume.included.clone());
         ChangelogReader { highest, included, ..ChangelogReader::new(resume.claim) }
     }
 
-    /// Where another reader goes on if all rows are applied that this one has given out; `next` is the offset behind what was read. `None`
-    /// while there are stale keys, which it would not know of.
+    /// Returns the resume point, assuming that all released rows are applied. `next` is the next
+    /// offset to read. Returns `None` while there are stale keys, which a resumed reader would
+    /// miss.
     pub(crate) fn resume(&self, next: i64) -> Option<Resume> {
         let (offset, claim) = self.tail.as_ref().map_or((next, self.claim), |tail| tail.from);
         let (highest, included) = (self.highest, self.included.clone());
@@ -101,7 +103,7 @@ impl ChangelogReader {
         self.highest
     }
 
-    /// Takes the record at `offset`; adds the rows that may be applied now to `out`, in order.
+    /// Consumes the record at `offset` and appends any applicable rows to `out`, in order.
     pub(crate) fn read(
         &mut self,
         offset: i64,
@@ -111,7 +113,7 @@ impl ChangelogReader {
     ) {
         let header = match header.map(Header::decode) {
             Some(Ok(header)) => header,
-            // Written by something else (Kafka Streams itself, a tool): a commit of its own.
+            // Treat a record from Kafka Streams or another tool as a separate commit.
             found => {
                 if found.is_some() {
                     self.unreadable += 1;
@@ -129,7 +131,8 @@ impl ChangelogReader {
             self.claim = self.claim.max(offset);
             return;
         }
-        // A claim is written before all that counts under it. A later one was made in another log, which this one has replaced.
+        // A claim precedes its records, so a later claim offset refers to a log that has been
+        // replaced.
         let begin = self.begin_of((header.commit, header.incarnation), offset);
         if header.claim.is_some_and(|claim| claim < self.claim || claim >= begin) {
             self.stale.insert(row.0);
@@ -142,7 +145,7 @@ impl ChangelogReader {
         self.read_commit((offset, self.claim), row, header, out);
     }
 
-    /// Where the commit begins that has a record at `offset`.
+    /// Returns the start offset of the commit with a record at `offset`.
     fn begin_of(&mut self, commit: CommitId, offset: i64) -> i64 {
         let known = self.run.filter(|(known, _)| *known == commit);
         let (_, begin) = *self.run.insert(known.unwrap_or((commit, offset)));
@@ -166,19 +169,19 @@ impl ChangelogReader {
         }
     }
 
-    /// The tail is taken back by this record, among others.
+    /// Buffers a record that compensates the tail.
     fn hold_compensation(&mut self, row: Row, header: Header) {
         let id = (header.commit, header.incarnation);
         if let Some(earlier) = self.compensation.take_if(|earlier| earlier.id() != id)
             && let Some(tail) = &mut self.tail
         {
-            // An earlier attempt at compensation was cut short: this one covers its keys as well.
+            // An earlier compensation was interrupted, and this one also covers its keys.
             tail.rows.extend(earlier.rows);
         }
         self.compensation.get_or_insert_default().push(row, header);
     }
 
-    /// Compaction has removed what this record takes back; the value from before is right in any case.
+    /// Applies a compensation whose target was compacted away. Its value is correct regardless.
     fn pass_compensation(&mut self, row: Row, header: Header, out: &mut Vec<Row>) {
         self.release(out);
         out.push(row);
@@ -187,14 +190,14 @@ impl ChangelogReader {
         }
     }
 
-    /// A record of the tail.
+    /// Buffers a record of the tail.
     fn hold(&mut self, at: (i64, i64), row: Row, header: Header) {
         let tail = self.tail.get_or_insert_with(|| Group { from: at, ..Group::default() });
         tail.last = at;
         tail.push(row, header);
     }
 
-    /// Adds everything that was held back to `out`, in order.
+    /// Appends all buffered rows to `out`, in order.
     pub(super) fn release(&mut self, out: &mut Vec<Row>) {
         for mut group in [self.tail.take(), self.compensation.take()].into_iter().flatten() {
             out.append(&mut group.rows);
@@ -204,8 +207,8 @@ impl ChangelogReader {
         }
     }
 
-    /// The rows of the last commit, unless that is `unfinished` or is being taken back. It stays the tail, and a reader that goes on from here
-    /// reads its last record again: the ends of the other changelogs are judged by it.
+    /// Takes the last commit's rows, unless it is `unfinished` or being compensated. It remains the
+    /// tail, and a resumed reader rereads its last record to resolve the other changelogs' tails.
     pub(super) fn take_finished(&mut self, unfinished: Option<CommitId>) -> Vec<Row> {
         let is_finished = self.compensation.is_none() && self.end(unfinished) == End::Complete;
         let Some(tail) = self.tail.as_mut().filter(|_| is_finished) else { return Vec::new() };
@@ -219,7 +222,8 @@ impl ChangelogReader {
         [&self.tail, &self.compensation].into_iter().flatten().map(|group| group.rows.len()).sum()
     }
 
-    /// How the last commit ended; `unfinished` is the commit that some changelog of the task lacks records of.
+    /// How the last commit ended; `unfinished` is the commit that some changelog of the task lacks
+    /// records of.
     pub(super) fn end(&self, unfinished: Option<CommitId>) -> End {
         match self.open_commit() {
             None if self.compensation.is_some() => End::Compensated,
@@ -228,13 +232,12 @@ impl ChangelogReader {
         }
     }
 
-    /// The keys of everything that is held back.
     pub(super) fn held_keys(&self) -> impl Iterator<Item = Bytes> {
         let groups = [&self.tail, &self.compensation].into_iter().flatten();
         groups.flat_map(|group| group.rows.iter().map(|(key, _, _)| key.clone()))
     }
 
-    /// The commit at the end whose records are held back, unless it was compensated.
+    /// Returns the buffered tail commit, unless it was compensated.
     pub(super) fn open_commit(&self) -> Option<CommitId> {
         if self.compensation.as_ref().is_some_and(|c| c.ending.is_some()) {
             return None;
@@ -249,7 +252,8 @@ impl ChangelogReader {
         self.tail.as_ref().and_then(|tail| tail.ending.as_ref())
     }
 
-    /// Whether all records of the commit are here, if it has any: a later one begins only after that.
+    /// Returns whether this changelog has all its records of the commit. A later commit implies
+    /// this.
     pub(super) fn has_all_of(&self, id: CommitId) -> bool {
         self.ending(id).is_some() || self.highest > id.0
     }

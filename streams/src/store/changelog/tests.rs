@@ -28,7 +28,7 @@ fn commit(
     commit_records(&names(), &[-1, -1], changes, &progress(commit, incarnation, next), None)
 }
 
-/// The state that the changelogs come to, and what else they say.
+/// Returns the restored rows and the restoration result.
 fn restore(records: &[ChangelogRecord]) -> (Vec<(usize, String, String)>, Restored) {
     let mut readers: Vec<ChangelogReader> =
         names().iter().map(|_| ChangelogReader::new(-1)).collect();
@@ -91,13 +91,13 @@ fn a_commit_that_misses_any_of_its_records_is_not_applied() {
 }
 
 #[test]
-fn a_compensation_takes_an_unfinished_commit_back() {
+fn compensation_rolls_back_unfinished_commit() {
     let mut log = commit(1, 7, &[(0, "x", "1")]);
     log.extend(commit(2, 7, &[(0, "x", "2"), (0, "z", "2")]).into_iter().take(1));
     let undo = |incarnation, changes| {
         commit_records(&names(), &[-1, -1], changes, &progress(5, incarnation, 10), Some((2, 7)))
     };
-    // One attempt at it is cut short as well.
+    // One compensation attempt is also interrupted.
     log.extend(undo(8, vec![change(0, "x", "1"), change(0, "z", "")]).into_iter().take(1));
     assert_eq!(restore(&log).0, [row(0, "x", "1")]);
     log.extend(undo(9, vec![change(0, "x", "1"), change(0, "z", "")]));
@@ -107,20 +107,20 @@ fn a_compensation_takes_an_unfinished_commit_back() {
     assert_eq!(restored.progress, Some(progress(5, 9, 10)));
     log.extend(commit(6, 9, &[(0, "z", "3")]));
     assert_eq!(restore(&log).0, [row(0, "x", "1"), row(0, "z", "3")]);
-    // Compaction removes what was replaced: the compensation still stands.
+    // The compensation still applies after compaction.
     let compacted: Vec<_> = log.split_off(3);
     assert_eq!(restore(&compacted).0, [row(0, "x", "1"), row(0, "z", "3")]);
 }
 
 #[test]
-fn a_claim_that_is_not_before_its_commit_is_of_an_earlier_log() {
+fn claim_after_its_commit_belongs_to_an_earlier_log() {
     let names = [Str::from("a")];
     let write = |commit, claim, keys: &[&'static str], value| {
         let progress = progress(commit, commit, 10);
         let changes = keys.iter().map(|key| change(0, key, value)).collect();
         commit_records(&names, &[claim], changes, &progress, None)
     };
-    // The log has begun again while a worker wrote, which had claimed its place at this offset.
+    // The log restarted while a worker with a claim at this offset was writing.
     for claim in [0, 1, 5000] {
         let mut log = write(7, claim, &["x", "y", "z"], "old");
         log.push(claim_record(0, 8, 8, None));
@@ -141,7 +141,7 @@ fn a_claim_that_is_not_before_its_commit_is_of_an_earlier_log() {
 }
 
 #[test]
-fn records_of_other_writers_are_taken_as_they_are() {
+fn applies_foreign_records_unchanged() {
     let mut reader = ChangelogReader::new(-1);
     let row = (Bytes::from_static(b"k"), Some(Bytes::from_static(b"v")), 5);
     for header in [None, Some(Bytes::from_static(b"\x01xx"))] {
@@ -152,7 +152,7 @@ fn records_of_other_writers_are_taken_as_they_are() {
 }
 
 #[test]
-fn a_header_from_the_network_may_be_anything() {
+fn decoding_arbitrary_header_never_panics() {
     let whole = commit(2, 7, &[(0, "x", "2")]).remove(0).header;
     assert!(Header::decode(whole.clone()).is_ok());
     for i in 0..whole.len() {
@@ -161,7 +161,7 @@ fn a_header_from_the_network_may_be_anything() {
 }
 
 #[test]
-fn the_stores_of_two_tasks_come_together_with_the_progress_of_both() {
+fn merged_tasks_combine_their_progress() {
     let written = |store, commit, topic: &'static str, variable: &'static str| {
         let mut progress = progress(commit, 1, 10);
         let position = progress.positions.pop_first().unwrap().1;

@@ -1,8 +1,9 @@
-//! Writes restored rows as sorted tables, past the journal and the memtable.
+//! Ingests restored rows as sorted tables, bypassing the journal and memtable.
 //!
-//! When fjall opens a database it repeats each `clear` that is still in the journal, and so removes the tables that were added after it.
-//! Therefore tables are added only to a keyspace that was never cleared. It is known by a mark, which it gets when it is created and which
-//! a `clear` removes. A keyspace is never deleted: after a crash fjall may repeat its `clear` on the next one of that name.
+//! On open, fjall replays each `clear` in the journal, which also removes tables ingested after it.
+//! Tables are therefore ingested only into keyspaces that were never cleared, identified by a
+//! marker that is written on creation and removed by `clear`. Keyspaces are never deleted, because
+//! fjall could replay a `clear` on a new one with the same name.
 
 use super::compaction::wait_for_compaction;
 use super::{FjallTask, META, ROW, keyspace_options};
@@ -11,7 +12,7 @@ use bytes::Bytes;
 use fjall::{Database, Keyspace, PersistMode};
 
 const NEVER_CLEARED: &[u8] = &[0, 0];
-/// Fewer rows cost less in the journal than in a file of their own.
+/// Smaller loads are cheaper in the journal than in a separate file.
 const MIN_TABLE_BYTES: usize = 1024 * 1024;
 
 pub(super) fn open_keyspace(database: &Database, name: &str) -> fjall::Result<Keyspace> {
@@ -56,7 +57,7 @@ impl FjallTask {
         batch.commit()
     }
 
-    /// Leaves a keyspace as it is that has nothing but the mark.
+    /// Skips keyspaces that contain only the marker.
     pub(super) fn clear_keyspaces(&self) -> fjall::Result<()> {
         let mut used = Vec::new();
         for keyspace in &self.keyspaces {
@@ -65,7 +66,8 @@ impl FjallTask {
                 used.push(keyspace);
             }
         }
-        // A power failure can take a `clear` from the journal after the tables are gone. The journal must not bring the metadata back then.
+        // A power failure can drop a `clear` from the journal after the tables are gone. Replay
+        // must not then restore the metadata.
         let mut batch = self.database.batch().durability(Some(PersistMode::SyncAll));
         used.iter().for_each(|keyspace| batch.remove(keyspace, META));
         batch.commit()?;
@@ -117,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn loaded_rows_replace_earlier_ones_and_outlive_the_engine_also_after_a_clear() {
+    fn loaded_rows_overwrite_and_persist_even_after_clear() {
         let dir = tempfile::tempdir().unwrap();
         let put = |key: u16| vec![(0, key.to_be_bytes().to_vec().into(), Some("old".into()))];
         for (value, is_cleared, is_written) in
@@ -154,7 +156,8 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let open = |partition| FjallStores::open(dir.path())?.open(&["a", "b"], partition);
         {
-            // fjall's sequence numbers begin lower after the keyspace with the highest was cleared.
+            // fjall's sequence numbers restart lower after the keyspace with the highest one is
+            // cleared.
             let engine = FjallStores::open(dir.path()).unwrap();
             let mut other = engine.open(&["a"], 1).unwrap();
             (0..200).for_each(|_| other.commit(vec![], Some(vec!["meta".into()])).unwrap());

@@ -1,19 +1,22 @@
-//! Holds back a load while flushes or compaction are behind.
+//! Throttles loads while flushes or compactions lag.
 //!
-//! fjall holds back only writes to the journal, and that wait never ends if a flush or a compaction has failed, or none is queued.
+//! fjall throttles only journal writes, and blocks indefinitely if a flush or compaction has failed
+//! or none is queued.
 
 use fjall::{AbstractTree, Database, Keyspace, PersistMode};
 use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
-/// Tables that wait for compaction, from which on a load does.
+/// Number of uncompacted tables at which loads block.
 const MAX_NEW_TABLES: usize = 16;
 /// Another thread may be compacting the same tables.
 const PAUSE: Duration = Duration::from_millis(10);
 
-/// Waits until the keyspace has flushed the last load and has room for another table. It compacts on this thread too.
+/// Waits until the last load is flushed and the keyspace can take another table. Also compacts on
+/// this thread.
 ///
-/// After `stop` it does not wait: the few loads that still come do no harm, and the first one after the next start waits for them.
+/// Does not wait after `stop`. The few remaining loads are harmless, and the first load after a
+/// restart waits for them.
 pub(super) fn wait_for_compaction(
     database: &Database,
     keyspace: &Keyspace,
@@ -21,7 +24,7 @@ pub(super) fn wait_for_compaction(
 ) -> fjall::Result<()> {
     let is_full = || keyspace.l0_table_count() >= MAX_NEW_TABLES;
     while !stop.is_cancelled() && (is_full() || keyspace.sealed_memtable_count() > 0) {
-        // It fails if one of fjall's threads has.
+        // Fails if a fjall background thread has failed.
         database.persist(PersistMode::Buffer)?;
         if is_full() {
             let watermark = database.supervisor.snapshot_tracker.get_seqno_safe_to_gc();
@@ -37,7 +40,7 @@ mod tests {
     use super::*;
     use std::path::Path;
 
-    /// A database without threads of its own, and a keyspace with too many new tables.
+    /// Creates a database without background threads, and a keyspace with a compaction backlog.
     fn behind(path: &Path) -> (Database, Keyspace) {
         let database = Database::builder(path).worker_threads_unchecked(0).open().unwrap();
         let keyspace = database.keyspace("a", Default::default).unwrap();
@@ -68,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn the_wait_for_a_flush_that_never_comes_ends_with_a_stop() {
+    fn stop_interrupts_wait_for_flush() {
         let dir = tempfile::tempdir().unwrap();
         let (database, keyspace) = behind(dir.path());
         keyspace.insert("key", "unflushed").unwrap();

@@ -13,7 +13,7 @@ fn record(update: &Update) -> &Record {
     update.change.record.as_ref().unwrap()
 }
 
-/// The values that are released; each has come with its own input.
+/// Returns the released values, checking that each has its own input.
 fn released(cache: &mut Cache) -> Vec<i64> {
     let updates = std::iter::from_fn(|| cache.next_released());
     let checked = updates.inspect(|u| assert_eq!(record(u).value, u.input.offset.into()));
@@ -21,7 +21,7 @@ fn released(cache: &mut Cache) -> Vec<i64> {
 }
 
 #[test]
-fn the_last_update_of_each_key_and_node_is_released_in_the_order_of_the_updates() {
+fn releases_last_update_per_key_and_node_in_order() {
     let mut cache = Cache { max_bytes: 1 << 20, ..Cache::default() };
     let list = |parts: [&str; 2]| Value::list(parts.map(Value::text).into());
     let updates = [
@@ -41,7 +41,7 @@ fn the_last_update_of_each_key_and_node_is_released_in_the_order_of_the_updates(
 }
 
 #[test]
-fn it_is_flushed_when_its_keys_or_the_input_that_they_refer_to_fill_it() {
+fn flushes_when_full_of_keys_or_retained_input() {
     for (keys, expected) in [(1, 1..=1), (1000, 2..=25)] {
         let mut cache = Cache { max_bytes: 10_000, ..Cache::default() };
         let filling = (0..100).find(|value| {
@@ -55,7 +55,7 @@ fn it_is_flushed_when_its_keys_or_the_input_that_they_refer_to_fill_it() {
 }
 
 #[test]
-fn what_it_holds_is_released_when_it_is_turned_off() {
+fn disabling_releases_cached_updates() {
     let mut cache = Cache { max_bytes: 1 << 20, ..Cache::default() };
     put(&mut cache, 0, "a".into(), 1);
     cache.set_max_bytes(0);
@@ -75,7 +75,7 @@ fn a_merged_update_goes_from_the_first_old_row_to_the_last_new_one() {
 }
 
 #[test]
-fn the_windows_of_a_key_are_merged_each_for_itself() {
+fn merges_each_window_separately() {
     let mut cache = Cache { max_bytes: 1 << 20, ..Cache::default() };
     let windows = [(0, 5), (0, 9), (1, 9), (0, 5)];
     let windows = windows.map(|(start_ms, end_ms)| Some(Window { start_ms, end_ms }));

@@ -9,15 +9,15 @@ use std::mem::swap;
 
 #[derive(Debug)]
 pub(in crate::task) struct Update {
-    /// The node that gets it.
+    /// The destination node.
     pub unit: usize,
     /// From the row before the first change to the row after the last one.
     pub change: Forwarded,
-    /// What has caused the last change: the error handler gets that if the update fails.
+    /// Input of the last change, passed to the error handler if the update fails.
     pub input: Input,
-    /// What the value was read from, if it is the input's.
+    /// The value's source text, if it is the input's value.
     pub(super) text: Option<Bytes>,
-    /// Counts the changes of all rows.
+    /// Sequence number across all rows.
     pub(super) sequence: u64,
     pub(super) value_bytes: usize,
 }
@@ -45,7 +45,7 @@ impl Update {
         own.timestamp_ms = later.timestamp_ms;
     }
 
-    /// Copies `input`, but for the header which every record of a repartition topic has.
+    /// Copies `input` without the repartition origin header.
     pub(super) fn set_input(&mut self, input: Option<&Input>) {
         let own = &mut self.input;
         let Some(input) = input else {

@@ -1,8 +1,8 @@
-//! What the cache needs to know of keys and values.
+//! Key encoding and size estimation for the cache.
 
 use crate::Value;
 
-/// Appends bytes that no other key has.
+/// Appends a unique encoding of `key`.
 pub(super) fn write_key(key: &Value, out: &mut Vec<u8>) {
     let mut head = |tag: u8, number: u64| {
         out.push(tag);
@@ -36,7 +36,8 @@ pub(super) fn write_key(key: &Value, out: &mut Vec<u8>) {
     }
 }
 
-/// Adds about what a value takes in memory to `bytes`, until that is above `most`: a value may refer to one part very often.
+/// Adds a value's approximate size to `bytes`. Stops above `most`, since shared parts can repeat
+/// many times.
 pub(super) fn add_size(value: &Value, bytes: &mut usize, most: usize) {
     let mut add_part = |name: usize, part: &Value| {
         *bytes += name + size_of::<Value>();

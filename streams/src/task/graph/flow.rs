@@ -1,15 +1,15 @@
-//! How records go from node to node: depth first, as in Kafka Streams.
+//! Depth-first record forwarding, as in Kafka Streams.
 
 use super::{Graph, Kind};
 use crate::processor::{Context, Forwarded, HeldRecord, ProcessError, Processor, StepFailure};
 use crate::store::StoreError;
 use crate::task::effects::Effects;
 
-/// Records for which a step keeps room.
+/// Buffer capacity that a step retains.
 const KEPT_RECORDS: usize = 10_000;
 
 impl Graph {
-    /// Runs a record through `unit` and all below it.
+    /// Runs a record through `unit` and its descendants.
     pub(in crate::task) fn run(
         &mut self,
         unit: usize,
@@ -32,7 +32,7 @@ impl Graph {
         }
     }
 
-    /// Calls the processor of `unit`, and runs what it has forwarded.
+    /// Calls the processor of `unit`, then processes its output.
     pub(in crate::task) fn call(
         &mut self,
         unit: usize,
@@ -83,7 +83,7 @@ impl Graph {
         Ok(())
     }
 
-    /// What fails below a record that was held back is a failure of that record.
+    /// Attributes downstream failures to the buffered record that caused them.
     fn blame<'f>(
         &self,
         unit: usize,
@@ -95,7 +95,7 @@ impl Graph {
         }
     }
 
-    /// Gives what `unit` has forwarded to its children.
+    /// Passes the output of `unit` to its children.
     fn forward(
         &mut self,
         unit: usize,
@@ -111,7 +111,7 @@ impl Graph {
         self.give((unit, last), next, effects)
     }
 
-    /// Runs a record through the child at `position` of `unit`, or has the cache hold it for that child.
+    /// Passes a record to the child of `unit` at `position`, or caches it for that child.
     #[inline]
     fn give(
         &mut self,

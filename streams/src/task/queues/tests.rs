@@ -32,7 +32,7 @@ fn the_lowest_timestamp_goes_first_and_a_partition_keeps_its_order() {
 }
 
 #[test]
-fn an_empty_partition_is_waited_for_until_it_is_known_to_be_at_its_end() {
+fn waits_for_empty_partition_until_lag_is_zero() {
     let mut queues = two(0);
     add(&mut queues, "a", &[4, 9]);
     for lag in [None, Some(1)] {
@@ -47,7 +47,7 @@ fn an_empty_partition_is_waited_for_until_it_is_known_to_be_at_its_end() {
 }
 
 #[test]
-fn a_partition_at_its_end_is_waited_for_once_after_each_record() {
+fn idles_once_per_record_on_caught_up_partition() {
     let mut queues = two(100);
     queues.set_lags(|_| Some(0));
     add(&mut queues, "a", &[1]);
@@ -63,7 +63,7 @@ fn a_partition_at_its_end_is_waited_for_once_after_each_record() {
 }
 
 #[test]
-fn nothing_is_waited_for_with_a_negative_idle_time_or_one_input() {
+fn never_waits_with_negative_idle_time_or_single_input() {
     let mut queues = two(-1);
     add(&mut queues, "b", &[1]);
     assert_eq!(drain(&mut queues, 0), [1]);

@@ -5,7 +5,7 @@ use crate::topology::StoreDefinition;
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
-/// An engine of somebody else's, which has only the methods that it must have.
+/// A third-party engine that implements only the required methods.
 #[derive(Debug)]
 struct AscendingOnly(Box<dyn StateStore>);
 

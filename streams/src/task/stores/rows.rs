@@ -21,7 +21,7 @@ impl TaskStores {
         Ok(Some((self.parsed.borrow_mut().read(format, (store, key), value)?, *timestamp_ms)))
     }
 
-    /// [`TaskStores::get_value`] in bytes.
+    /// Like [`TaskStores::get_value`], without deserializing.
     pub(crate) fn get_raw(
         &self,
         store: usize,

@@ -1,4 +1,5 @@
-//! An app that has chosen no guarantee dies in the middle of a commit, and its changelog is compacted before anybody restores it.
+//! An app with the default guarantee crashes mid-commit, and its changelog is compacted before
+//! restoration.
 
 use super::proxy::{Kill, Moment, Process, Proxy};
 use super::step::Step;

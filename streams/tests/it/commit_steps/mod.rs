@@ -1,5 +1,6 @@
-//! A worker's process gets SIGKILL before and after every step of a commit, its state is lost, and the broker restarts: a windowed count,
-//! a join with a table and a join of two streams stay exact. `VLTAVA_ROUNDS` sets how often each step is met.
+//! Checks that a windowed count, a table join and a stream join stay exact under SIGKILL before and
+//! after every commit step, state loss and broker restarts. `VLTAVA_ROUNDS` sets the kills per
+//! step.
 
 mod compacted;
 mod model;
@@ -20,7 +21,7 @@ use tokio::time::{sleep, timeout};
 
 const APP: &str = "shop";
 const REPARTITION: &str = "shop-by-page-repartition";
-/// For each life of the worker. It may wait for a session and a transaction to time out.
+/// Timeout per worker run, allowing for a session and a transaction timeout.
 const PATIENCE: Duration = Duration::from_secs(90);
 const PAUSE: Duration = Duration::from_millis(50);
 
@@ -46,7 +47,7 @@ impl Run {
         Process(command.stdout(Stdio::null()).spawn().unwrap())
     }
 
-    /// Gives a worker input until it is killed, and returns where that was.
+    /// Feeds a worker until it is killed, and returns the kill point.
     async fn live(&mut self, kill: Kill) -> (Step, Moment) {
         let broker = self.cluster.bootstrap().parse().unwrap();
         let proxy = Proxy::start(broker, kill, |proxy| self.spawn(&proxy.to_string()));
@@ -63,7 +64,8 @@ impl Run {
         }
     }
 
-    /// Only a loss of the worker's name makes the group wait for the end of its session, so the first round has none.
+    /// Injects a fault. The first round keeps the worker's name, since losing it costs a session
+    /// timeout.
     async fn hurt(&mut self, round: u64, life: usize, rng: &mut fastrand::Rng) {
         let fault = if round == 0 { life % 6 } else { rng.usize(..7) };
         if matches!(fault, 1 | 2 | 4) {
@@ -77,7 +79,8 @@ impl Run {
         }
     }
 
-    /// The offsets are read first: all that was made of the input before them is in the repartition topic by then.
+    /// Reads the offsets first, so that all output of earlier input is already in the repartition
+    /// topic.
     async fn is_all_committed(&self) -> bool {
         let Ok(committed) = self.cluster.admin.committed_offsets(APP).await else { return false };
         let ends = |topic| [0, 1].map(|p| (TopicPartition::new(topic, p), OffsetSpec::Latest));

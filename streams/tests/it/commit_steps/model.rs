@@ -1,4 +1,4 @@
-//! The input of the example `orders`, and what plain loops make of it.
+//! Input and reference model for the `orders` example.
 
 use client::ProducerRecord;
 use std::collections::BTreeMap;
@@ -7,7 +7,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 pub(super) const INPUTS: [&str; 4] = ["customers", "orders", "payments", "views"];
 const CUSTOMERS: i64 = 12;
 const PAGES: i64 = 7;
-/// Orders, payments and views that are written at once.
+/// Orders, payments and views per batch.
 const PART: i64 = 24;
 const JOIN_MS: i64 = 150;
 

@@ -1,4 +1,4 @@
-//! A worker's way to the broker, on which it is killed at a chosen request.
+//! A broker proxy that kills the worker at a chosen request.
 
 use super::step::Step;
 use bytes::Bytes;
@@ -12,7 +12,7 @@ use test_proxy::{Action, Direction, Framing};
 pub(super) enum Moment {
     /// The request does not reach the broker.
     Before,
-    /// The broker has carried it out, and its answer does not reach the worker.
+    /// The broker handles the request, but the response does not reach the worker.
     After,
 }
 
@@ -26,17 +26,16 @@ impl Drop for Process {
     }
 }
 
-/// When a worker is to be killed.
 pub(super) struct Kill {
     pub at: (Step, Moment),
-    /// So many such requests pass first.
+    /// Number of matching requests to allow first.
     pub spared: usize,
 }
 
 #[derive(Default)]
 struct State {
     worker: Option<(Process, Kill)>,
-    /// What a worker writes before its first result repairs its changelogs, and belongs to no commit.
+    /// Writes before the first result are changelog repairs, not part of a commit.
     has_results: bool,
     killed_at: Option<(Step, Moment)>,
 }
@@ -58,7 +57,7 @@ impl State {
     }
 }
 
-/// For one worker process.
+/// A proxy for one worker process.
 pub(super) struct Proxy {
     state: Arc<Mutex<State>>,
     relay: test_proxy::Proxy,
@@ -86,7 +85,7 @@ impl Proxy {
         self.state.lock().has_results
     }
 
-    /// Where the worker was killed, once it is gone.
+    /// Returns the kill point once the worker has exited.
     pub(super) fn killed_at(&self) -> Option<(Step, Moment)> {
         self.state.lock().killed_at
     }
@@ -99,7 +98,7 @@ impl Drop for Proxy {
     }
 }
 
-/// Passes on one request and its answer at a time. Where an answer names the broker, it names the proxy instead.
+/// Relays one request at a time, rewriting the broker's address in responses to the proxy's.
 fn filter(
     broker: SocketAddr,
     own: SocketAddr,

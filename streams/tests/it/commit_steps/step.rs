@@ -1,4 +1,4 @@
-//! The steps of a commit, as they show in a worker's requests.
+//! Commit steps, identified from a worker's requests.
 
 use bytes::Bytes;
 use protocol::frame::{decode_request_header, decode_response};
@@ -11,7 +11,7 @@ use streams::{COMMIT_HEADER, Guarantee};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
-    /// Also records for a repartition topic.
+    /// Includes repartition records.
     Results,
     Claims,
     Changelogs,
@@ -45,7 +45,7 @@ impl Step {
         }
     }
 
-    /// Whether the answer to the request of a step has no error.
+    /// Returns whether the step's response has no error.
     pub(super) fn is_carried_out(request: &Bytes, answer: Bytes) -> bool {
         match split(request) {
             (ApiKey::Produce, version, _) => {
@@ -74,7 +74,7 @@ fn split(request: &Bytes) -> (ApiKey, i16, Decoder) {
     (ApiKey::try_from(header.api_key).unwrap(), header.api_version, decoder)
 }
 
-/// A worker waits for each step before the next, so one record says what all of a request are.
+/// Steps are sequential, so one record classifies the whole request.
 fn of_records(request: ProduceRequest) -> Step {
     let batch = request.topic_data[0].partition_data[0].records.as_ref().unwrap();
     let record = Batch::parse(batch).unwrap().records().unwrap().next().unwrap().unwrap();

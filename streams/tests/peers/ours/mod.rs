@@ -79,7 +79,7 @@ pub(crate) fn run(case: &Case, mut restarts: impl FnMut() -> bool) -> Result<Res
     Ok(results)
 }
 
-/// `read` has the number of records that were read of each step's topic.
+/// `read` tracks the number of records consumed from each step's topic.
 fn read_output(driver: &TestDriver, read: &mut [usize]) -> Vec<Event> {
     let text = |bytes: &Option<Bytes>| bytes.as_ref().map(|b| String::from_utf8_lossy(b).into());
     let mut events = Vec::new();

@@ -5,7 +5,7 @@ fn read(reader: &mut LayoutReader, text: &str) -> Value {
 }
 
 #[test]
-fn after_any_layout_a_text_gives_what_it_gives_alone() {
+fn result_is_independent_of_learned_layout() {
     let nested = |depth| format!(r#"{{"b":{}{},"a":2}}"#, "[".repeat(depth), "]".repeat(depth));
     let (deepest, too_deep) = (nested(126), nested(127));
     let texts = [
@@ -32,7 +32,7 @@ fn after_any_layout_a_text_gives_what_it_gives_alone() {
     let plain = |read: Result<Value, serde_json::Error>| read.map_err(|error| error.to_string());
     for first in &texts {
         let mut reader = LayoutReader::default();
-        // All are kept, so that it shows if a later one changes an earlier one.
+        // Keep all results to detect a later read mutating an earlier one.
         let all = || std::iter::once(first).chain(&texts);
         let values: Vec<_> = all().map(|text| plain(reader.read(text))).collect();
         assert_eq!(values, all().map(|text| plain(read_shared(text))).collect::<Vec<_>>());
@@ -40,7 +40,7 @@ fn after_any_layout_a_text_gives_what_it_gives_alone() {
 }
 
 #[test]
-fn a_layout_that_keeps_coming_is_learned() {
+fn learns_recurring_layout() {
     let mut reader = LayoutReader::default();
     let is_known = |reader: &mut LayoutReader, text| {
         let value = read(reader, text);
@@ -53,7 +53,7 @@ fn a_layout_that_keeps_coming_is_learned() {
 }
 
 #[test]
-fn it_gives_the_buffers_of_its_records_back() {
+fn releases_record_buffers() {
     let (mut reader, text) = (LayoutReader::default(), Bytes::from(br#"{"a":"x"}"#.to_vec()));
     (0..3).for_each(|_| drop(reader.read(&text).unwrap()));
     assert!(!text.is_unique());

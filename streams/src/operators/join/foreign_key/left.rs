@@ -7,7 +7,7 @@ use crate::record::Record;
 use crate::{Format, Value};
 use bytes::Bytes;
 
-/// The stores of its nodes.
+/// Store indexes.
 const RESULT: usize = 0;
 const TABLE: usize = 1;
 
@@ -22,7 +22,7 @@ pub(super) struct Left {
 }
 
 impl Left {
-    /// Forwards the subscriptions that a change of a left row leads to.
+    /// Forwards the subscriptions for a change of a left row.
     pub(super) fn subscribe(
         &self,
         context: &mut Context<'_>,
@@ -43,14 +43,15 @@ impl Left {
             let key = (self.foreign_key)(&with_value(&change, value), context.origin())?;
             Ok(self.right_key.write(&key)?)
         };
-        // A row whose foreign key cannot be computed has none. The old one was reported when it was new.
+        // A foreign key that fails to compute is treated as absent. The old row's error was already
+        // reported.
         let (old, new) = (foreign_key(&change.old).unwrap_or_default(), foreign_key(&change.value));
         let new = context.or_fail(new)?;
         if self.joiner.kind == Kind::Inner && new == Some(None) && !change.value.is_null() {
             context.drop_record();
         }
         let new = new.flatten();
-        // This change makes a response stale that is on its way to delete the result.
+        // This change invalidates any in-flight response that would delete the result.
         let needs_response = self.joiner.kind == Kind::Left
             || (old.is_none() && new.is_none() && context.get(RESULT, &change.key)?.is_some());
         let subscriber = Subscriber {
@@ -66,7 +67,8 @@ impl Left {
         Ok(())
     }
 
-    /// Forwards the result of a response, unless the left row has changed since it subscribed: another response is on its way then.
+    /// Forwards the result of a response. Skips it if the left row has changed since it subscribed,
+    /// because a newer response will follow.
     pub(super) fn resolve(
         &self,
         context: &mut Context<'_>,
@@ -94,7 +96,7 @@ impl Left {
     }
 }
 
-/// What is sent to which foreign key when that of a row changes from `old` to `new`.
+/// Returns the instructions to send when a row's foreign key changes from `old` to `new`.
 fn instructions(
     old: Option<Bytes>,
     new: Option<Bytes>,

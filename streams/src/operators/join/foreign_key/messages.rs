@@ -1,4 +1,4 @@
-//! What the tasks of a foreign-key join send to each other.
+//! Messages between the tasks of a foreign-key join.
 
 use crate::processor::ProcessError;
 use crate::record::Record;
@@ -13,37 +13,39 @@ const HEAD_BYTES: usize = 1 + size_of::<i32>() + size_of::<u128>() + 1;
 /// The left row that a message is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Subscriber {
-    /// The partition of the row's task, which need not be the one that our partitioner gives its key; -1 if it is not known.
+    /// Partition of the row's task, or -1 if unknown. May differ from the default partitioner's
+    /// choice.
     pub partition: i32,
-    /// Of the row's value when it subscribed.
+    /// Hash of the row's value at subscription time.
     pub hash: u128,
 }
 
-/// 0 for a row that was deleted.
+/// Returns 0 for a deleted row.
 pub(super) fn hash(format: &Format, value: &Value) -> Result<u128, ProcessError> {
     Ok(format.write(value)?.map_or(0, |bytes| xxhash_rust::xxh3::xxh3_128(&bytes)))
 }
 
-/// What the task of the foreign key is to do.
+/// Instruction for the task that owns the foreign key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Instruction {
     Unsubscribe = 0,
-    /// And respond that there is no right row.
+    /// Unsubscribe and respond that the right row is absent.
     UnsubscribeAndRespond = 1,
-    /// And respond with the right row, or that there is none.
+    /// Subscribe and respond with the right row or its absence.
     SubscribeAndRespond = 2,
-    /// And respond with the right row, or that there is none unless the left row has no result anyway.
+    /// Subscribe and respond with the right row. Its absence matters only if the left row has a
+    /// result.
     Subscribe = 3,
 }
 
-/// From a left row to the task of its foreign key, which is the record's key.
+/// Message from a left row, keyed by its foreign key.
 pub(super) struct Subscription {
     pub subscriber: Subscriber,
     pub instruction: Instruction,
     pub left_key: Bytes,
 }
 
-/// Back to the left row, whose key is the record's.
+/// Reply to a left row, keyed by that row's key.
 pub(super) struct Response {
     pub subscriber: Subscriber,
     pub right: RightRow,
@@ -54,8 +56,8 @@ pub(super) enum RightRow {
     Present(Bytes),
     /// The result is emitted, or deleted.
     Absent,
-    /// The result is deleted if there is one. Kafka sends nothing here, and so keeps an old result for ever when the response that should
-    /// have deleted it was for a left value that has changed since.
+    /// Deletes the result if there is one. Kafka sends nothing here, so it keeps a stale result
+    /// indefinitely if the deleting response was for an outdated left value.
     StillAbsent,
 }
 
@@ -93,7 +95,7 @@ impl Response {
         Ok(Response { subscriber, right })
     }
 
-    /// The partition that a record with a response goes to.
+    /// Returns the destination partition of a response record.
     pub(super) fn partition(record: &Record) -> Option<i32> {
         Some(read(&record.value)?.0.partition).filter(|partition| *partition >= 0)
     }

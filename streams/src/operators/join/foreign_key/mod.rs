@@ -1,8 +1,9 @@
-//! Joins of two tables by a key that is computed of each left row.
+//! Foreign-key joins of two tables.
 //!
-//! The two rows are in different tasks. A left row subscribes to its foreign key, through the repartition topic `<name>-subscriptions`.
-//! The task of that key keeps the subscription in a store of the same name, and sends the right row back through `<name>-responses`, now
-//! and whenever it changes. Responses of two tasks can overtake each other, so each carries a hash of the left value that it is for. The
+//! The two rows are in different tasks. A left row subscribes to its foreign key through the
+//! repartition topic `<name>-subscriptions`. That key's task keeps the subscription in a store of
+//! the same name, and sends the right row and its later changes through `<name>-responses`.
+//! Responses from different tasks can be reordered, so each carries a hash of the left value. The
 //! result is kept in the store `<name>`.
 
 mod left;
@@ -23,7 +24,7 @@ use protocol::Str;
 use right::{Notifier, Right};
 use std::sync::Arc;
 
-/// The keys and values of both topics are bytes to the graph.
+/// The graph treats the keys and values of both topics as opaque bytes.
 const MESSAGE_TYPES: (Type, Type) = (Type::Bytes, Type::Bytes);
 
 fn bytes_of(key: &Value) -> Option<&Bytes> {
@@ -74,7 +75,8 @@ pub(super) fn add(
     node
 }
 
-/// Sends what `parent` forwards through the repartition topic `name`, and returns the node that reads it.
+/// Routes the output of `parent` through the repartition topic `name`, and returns the reading
+/// node.
 fn through_topic(
     graph: &mut GraphBuilder,
     name: &str,
@@ -87,7 +89,7 @@ fn through_topic(
     source
 }
 
-/// Returns a node that forwards the responses to what `subscriptions` forwards.
+/// Adds a node that responds to the output of `subscriptions`.
 fn respond(graph: &mut GraphBuilder, name: &str, subscriptions: NodeId, right: &Operand) -> NodeId {
     let (changes, view) = right.viewed(graph, &Side::Right.name(name));
     let store = format!("{name}-subscriptions");
@@ -106,8 +108,8 @@ fn respond(graph: &mut GraphBuilder, name: &str, subscriptions: NodeId, right: &
 }
 
 impl<K: Datum, V: Datum> KTable<K, V> {
-    /// A row for each row of this table whose `foreign_key` has a row in `other`, kept in the store `name`. The two tables need not have
-    /// the same number of partitions.
+    /// Inner-joins each row with the row of `other` selected by `foreign_key`, into the store
+    /// `name`. The tables may have different partition counts.
     ///
     /// ```
     /// let builder = streams::StreamsBuilder::new();
@@ -129,7 +131,7 @@ impl<K: Datum, V: Datum> KTable<K, V> {
         self.subscribe(name, other, of_both(foreign_key), Joiner::new(Kind::Inner, f))
     }
 
-    /// [`KTable::join_by_foreign_key`] with a row for each row of this table, also for one without a foreign key.
+    /// Like [`KTable::join_by_foreign_key`], but keeps every left row, even without a foreign key.
     pub fn left_join_by_foreign_key<F: Datum, W: Datum, R: Datum>(
         &self,
         name: &str,

@@ -1,6 +1,7 @@
 //! The tasks of the right table: they keep the subscriptions to each key, and respond to them.
 //!
-//! The key of a subscription in the store is the length of the foreign key (4 bytes), the foreign key, and the left key.
+//! The key of a subscription in the store is the length of the foreign key (4 bytes), the foreign
+//! key, and the left key.
 
 use super::bytes_of;
 use super::messages::{Instruction, Response, RightRow, Subscription};
@@ -11,7 +12,7 @@ use bytes::Bytes;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// The stores of its nodes.
+/// Store indexes.
 const SUBSCRIPTIONS: usize = 0;
 const TABLE: usize = 1;
 
@@ -53,17 +54,17 @@ impl Right {
     }
 }
 
-/// A change of a right row that not all of its subscribers know yet.
+/// A right-row change that has not been sent to all subscribers yet.
 struct Notification {
     change: Record,
     row: RightRow,
     subscriptions: Rows,
 }
 
-/// Responds to every left row that has subscribed to the key of a change. There may be millions, so it responds in pieces.
+/// Notifies the subscribers of a changed key in chunks, since there may be millions.
 pub(super) struct Notifier {
     right: Arc<Right>,
-    /// Of one input record, which may change several rows. Empty whenever the task takes input or commits.
+    /// Pending notifications for one input record. Empty whenever the task reads input or commits.
     unfinished: VecDeque<Notification>,
 }
 
@@ -108,7 +109,7 @@ impl Processor for Notifier {
     }
 }
 
-/// It has the timestamp and the headers of `cause`.
+/// Builds a response with the timestamp and headers of `cause`.
 fn response(to: Subscription, right: RightRow, cause: Record) -> Record {
     let value = Value::Bytes(Response { subscriber: to.subscriber, right }.write());
     Record { key: Value::Bytes(to.left_key), value, old: Value::Null, ..cause }

@@ -2,7 +2,7 @@ use crate::operators::testing::{passes, pipe, refused, spec};
 use crate::{TestDriver, app::compile_app};
 
 #[test]
-fn what_cannot_be_joined_is_refused() {
+fn rejects_invalid_joins() {
     for (from, join, message) in [
         (
             "events",
@@ -91,7 +91,7 @@ pipelines:
 }
 
 #[test]
-fn a_suppressed_table_shows_what_it_has_forwarded() {
+fn suppressed_table_exposes_only_emitted_rows() {
     passes(
         "
 sources: [{name: l, topic: l}]
@@ -113,7 +113,7 @@ tests:
 }
 
 #[test]
-fn a_window_may_reach_one_way() {
+fn window_may_be_one_sided() {
     passes(
         "
 sources: [{name: l, topic: l}, {name: r, topic: r}]

@@ -24,7 +24,7 @@ fn join(kind: Kind, left: &Table, right: &Table) -> Stream {
 }
 
 #[test]
-fn the_documented_table() {
+fn matches_kafka_documentation() {
     let steps = [
         ("r:1=foo@1", ["", ""]),
         ("l:k=1@2", ["k=1foo@2", "k=1foo@2"]),
@@ -59,7 +59,7 @@ fn a_table_is_joined_with_itself() {
 }
 
 #[test]
-fn a_right_row_reaches_more_subscribers_than_the_results_of_a_record_have_room_for() {
+fn fan_out_may_exceed_per_record_result_limit() {
     let builder = StreamsBuilder::new();
     join(Kind::Inner, &builder.table("l", "l"), &builder.table("r", "r")).to("out");
     let mut driver =
@@ -70,7 +70,7 @@ fn a_right_row_reaches_more_subscribers_than_the_results_of_a_record_have_room_f
     assert_eq!(results(&mut driver, "r:1=foo@2"), expected);
 }
 
-/// Tasks of several partitions, whose inputs wait until they are chosen.
+/// Tasks for several partitions, with explicitly scheduled input.
 struct Cluster {
     topology: Arc<Topology>,
     tasks: BTreeMap<(usize, i32), Task>,
@@ -107,7 +107,7 @@ impl Cluster {
         Cluster { topology, tasks, waiting: BTreeMap::new(), offset: 0, result: BTreeMap::new() }
     }
 
-    /// The left topic has a partitioner of its own.
+    /// The left topic uses a custom partitioner.
     fn write(&mut self, input: Input, partition: Option<i32>) {
         let by_key = || {
             (i32::from(input.key.as_ref().unwrap()[0]) + i32::from(input.topic == *"l"))
@@ -119,7 +119,7 @@ impl Cluster {
         self.waiting.entry((input.topic.clone(), partition)).or_default().push_back(input);
     }
 
-    /// Processes the next record of any partition; false when none waits.
+    /// Processes the next record of a random partition. Returns `false` if none is pending.
     fn step(&mut self, random: &mut fastrand::Rng) -> bool {
         let mut queues: Vec<_> =
             self.waiting.values_mut().filter(|queue| !queue.is_empty()).collect();
@@ -152,7 +152,7 @@ impl Cluster {
 }
 
 #[test]
-fn several_partitions_in_any_order_end_with_the_rows_of_the_model() {
+fn any_partition_interleaving_matches_model() {
     for seed in 0..40 {
         let mut random = fastrand::Rng::with_seed(seed);
         let (kind, builder) = (KINDS[seed as usize % 2], StreamsBuilder::new());

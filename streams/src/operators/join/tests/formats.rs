@@ -6,8 +6,8 @@ use std::time::Duration;
 
 type Numbers = KStream<i64, String>;
 
-/// Gives the key 7 to a topic of ints, and then 7 and a key that is no int to one of longs. Returns the lengths of the keys in the
-/// repartition topic `name`, and the results.
+/// Writes key 7 to an int topic, then 7 and an out-of-range key to a long topic. Returns the key
+/// lengths in the repartition topic `name`, and the results.
 fn run(name: &str, step: impl Fn(Numbers, Numbers) -> Numbers) -> (Vec<usize>, Vec<String>) {
     let builder = StreamsBuilder::new();
     let ints = builder.stream_with("ints", Format::int(), Serde::String.into());
@@ -34,7 +34,7 @@ fn both(_: i64, left: String, right: Option<String>) -> String {
 }
 
 #[test]
-fn one_side_of_a_join_goes_to_the_partitions_of_the_other() {
+fn repartitions_one_side_to_match_the_other() {
     let (keys, results) =
         run("j", |ints, longs| longs.left_join_table("j", &ints.to_table("t"), both));
     assert_eq!((keys, results.join(" ").as_str()), (vec![4, 8], "ba c"));
@@ -50,7 +50,7 @@ fn one_side_of_a_join_goes_to_the_partitions_of_the_other() {
 }
 
 #[test]
-fn a_foreign_key_that_the_other_table_cannot_have_finds_no_row() {
+fn unrepresentable_foreign_key_matches_no_row() {
     let (keys, results) = run("j-subscriptions", |ints, longs| {
         let (ints, longs) = (ints.to_table("i"), longs.to_table("l"));
         longs.left_join_by_foreign_key("j", &ints, |key, _| Some(key), both).to_stream()

@@ -1,4 +1,5 @@
-//! Joins on the test driver. Both sides have strings, in the topics `l` and `r`; a result is the two values, with `_` for an absent one.
+//! Joins on the test driver. Both sides have strings, in the topics `l` and `r`; a result is the
+//! two values, with `_` for an absent one.
 
 mod declared;
 mod foreign_key;
@@ -49,7 +50,7 @@ fn drive(build: impl FnOnce(&StreamsBuilder) -> Stream) -> TestDriver {
     TestDriver::new(builder.build().unwrap()).unwrap()
 }
 
-/// What one record of input leads to.
+/// Pipes one record and returns its results.
 fn results(driver: &mut TestDriver, record: &str) -> Vec<String> {
     let before = driver.written("out").len();
     pipe(driver, &[record]);
@@ -57,7 +58,6 @@ fn results(driver: &mut TestDriver, record: &str) -> Vec<String> {
     written(driver, "out").split_off(before)
 }
 
-/// Asserts the results of each record of input.
 #[track_caller]
 fn assert_results(mut driver: TestDriver, steps: &[(&str, &str)]) {
     for (record, expected) in steps {
@@ -65,7 +65,7 @@ fn assert_results(mut driver: TestDriver, steps: &[(&str, &str)]) {
     }
 }
 
-/// Asserts the values that [`DOCUMENTED_INPUT`] leads to, by the timestamp of the input; at other times there are none.
+/// Asserts the exact results of [`DOCUMENTED_INPUT`], by input timestamp.
 #[track_caller]
 fn assert_documented(driver: &mut TestDriver, expected: &[(usize, &str)]) {
     for (record, time) in DOCUMENTED_INPUT.into_iter().zip(1..) {

@@ -8,7 +8,7 @@ fn driver(kind: Kind, (before_ms, after_ms, grace_ms): (i64, i64, i64)) -> TestD
 }
 
 #[test]
-fn the_documented_table() {
+fn matches_kafka_documentation() {
     let all = [
         (4, "Aa"),
         (5, "Ba"),
@@ -18,8 +18,9 @@ fn the_documented_table() {
         (14, "Ad Bd Cd"),
         (15, "Da Db Dc Dd"),
     ];
-    // Kafka's documentation has 60, 80 and 100, where its code (`KStreamKStreamJoin`) emits nothing yet: a window is open until stream time
-    // has passed timestamp + window + grace, which for E is 60.
+    // Kafka's documentation has 60, 80 and 100, where its code (`KStreamKStreamJoin`) emits nothing
+    // yet: a window is open until stream time has passed timestamp + window + grace, which for E
+    // is 60.
     let later = [
         ("l:k=E@40", ["", "", ""]),
         ("l:k=F@61", ["", "k=E_@40", "k=E_@40"]),
@@ -34,7 +35,7 @@ fn the_documented_table() {
 }
 
 #[test]
-fn at_the_documented_times_each_record_without_a_partner_comes_one_record_later() {
+fn unmatched_records_are_emitted_one_record_later_than_documented() {
     let steps =
         [("l:k=E@40", ""), ("l:k=F@60", ""), ("r:k=f@80", "k=E_@40"), ("l:k=G@100", "k=F_@60")];
     assert_results(driver(Kind::Outer, (15, 15, 5)), &steps);
@@ -71,7 +72,7 @@ fn null_keys_pass_the_repartition_topic_unless_the_join_is_inner() {
 }
 
 #[test]
-fn a_pair_that_cannot_be_joined_fails_alone() {
+fn joiner_error_fails_only_its_pair() {
     let mut driver = drive(|builder| {
         let (left, right): (Stream, Stream) = (builder.stream("l"), builder.stream("r"));
         let windows = JoinWindows::from_millis(5, 5, 0).unwrap();
@@ -196,7 +197,7 @@ impl Model {
 }
 
 #[test]
-fn random_input_gives_the_records_of_the_model() {
+fn random_input_matches_model() {
     for seed in 0..90 {
         let mut random = fastrand::Rng::with_seed(seed);
         let (kind, before) = (KINDS[seed as usize % 3], random.i64(-4..12));
@@ -216,8 +217,8 @@ fn random_input_gives_the_records_of_the_model() {
 }
 
 #[test]
-fn an_event_with_more_pairs_than_there_is_room_for_stops_the_app() {
-    // The partners take too much, or only their results do.
+fn exceeding_result_limit_stops_the_app() {
+    // Either the matched records or only their results exceed the limit.
     for (partner, event) in [(1000, 1), (1, 1000)] {
         let builder = StreamsBuilder::new();
         let windows = JoinWindows::within(std::time::Duration::from_secs(1));

@@ -2,7 +2,7 @@ use super::*;
 use std::collections::BTreeMap;
 
 #[test]
-fn the_documented_table_of_two_tables() {
+fn table_table_join_matches_kafka_documentation() {
     let rows = [
         (3, ["", "A_", "A_"]),
         (4, ["Aa", "Aa", "Aa"]),
@@ -25,7 +25,7 @@ fn the_documented_table_of_two_tables() {
 }
 
 #[test]
-fn the_documented_table_of_a_stream_and_a_table() {
+fn stream_table_join_matches_kafka_documentation() {
     let mut inner = drive(|b| {
         b.stream("l").join_table("j", &b.table("r", "r"), |k, l: String, r: String| both(k, l, r))
     });
@@ -38,7 +38,7 @@ fn the_documented_table_of_a_stream_and_a_table() {
 }
 
 #[test]
-fn a_stream_with_new_keys_finds_rows_of_a_table_without_a_store() {
+fn rekeyed_stream_joins_unmaterialized_table() {
     let driver = drive(|builder| {
         let (stream, table): (Stream, Table) = (builder.stream("l"), builder.table("r", "r"));
         let table = table.filter(|_, row| row != "x").map_values(|row| row.repeat(2));
@@ -90,7 +90,7 @@ fn keys_are_repartitioned_in_the_format_of_the_table() {
 }
 
 #[test]
-fn null_keys_pass_an_earlier_repartition_topic_on_their_way_to_a_left_join() {
+fn null_keys_survive_repartition_before_left_join() {
     let mut driver = drive(|builder| {
         let (stream, table): (Stream, Table) = (builder.stream("l"), builder.table("r", "r"));
         let node = stream.graph.lock().repartition_stream("earlier", stream.node);
@@ -112,9 +112,9 @@ fn a_lookup_reads_a_limited_number_of_stores() {
     assert_eq!(results(&mut driver, "l:k=A@1").last().unwrap(), "k=A@1");
 }
 
-/// (l ⋈ r) ⋈ s, and the number of its rows for each value, which is right only if every old value is.
+/// Checks (l ⋈ r) ⋈ s and its row count per value, which also verifies the old values.
 #[test]
-fn random_input_gives_the_rows_of_the_model() {
+fn random_input_matches_model() {
     for seed in 0..27 {
         let mut random = fastrand::Rng::with_seed(seed);
         let kinds = (KINDS[seed as usize % 3], KINDS[seed as usize / 3 % 3]);

@@ -8,7 +8,7 @@ fn versioned(builder: &StreamsBuilder, name: &str, history_ms: u64) -> Table {
 }
 
 #[test]
-fn lookups_find_the_versions_of_the_model_and_old_ones_leave_the_store() {
+fn lookups_match_model_and_old_versions_expire() {
     for seed in 0..10 {
         let mut random = fastrand::Rng::with_seed(seed);
         let history = random.i64(0..4) * 500;
@@ -61,7 +61,7 @@ fn updates_out_of_order_are_forwarded_unless_they_are_older_than_the_history() {
 }
 
 #[test]
-fn updates_out_of_order_change_no_join_of_tables_and_no_aggregate() {
+fn table_joins_and_aggregates_ignore_out_of_order_updates() {
     let steps = [
         ("l:k=k@5", ""),
         ("r:k=a@5", "k=ka@5"),
@@ -115,7 +115,7 @@ fn events_wait_for_the_grace_period() {
 }
 
 #[test]
-fn events_that_wait_keep_their_headers() {
+fn buffered_events_keep_their_headers() {
     use crate::record::Record;
     let headers =
         [("a".into(), Some("1".into())), ("b".into(), None), ("a".into(), Some("".into()))];
@@ -139,7 +139,7 @@ fn events_that_wait_keep_their_headers() {
 }
 
 #[test]
-fn a_grace_period_needs_a_history_that_is_as_long() {
+fn history_must_cover_grace_period() {
     let builder = StreamsBuilder::new();
     assert_eq!(
         with_grace(&builder, &builder.table("t", "t"), 1).unwrap_err(),

@@ -36,7 +36,7 @@ tests:
 }
 
 #[test]
-fn mistakes_are_named() {
+fn reports_spec_errors() {
     let steps = |windows: &str, then: &str| {
         format!(
             "[{{name: g, groupBy: {{key: key}}}}, {{name: w, windowedBy: {{{windows}}}}}, {{name: a, {then}}}]"

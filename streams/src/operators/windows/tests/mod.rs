@@ -31,7 +31,7 @@ fn concatenation(windows: impl Into<Windows>, emit: EmitStrategy) -> StreamsBuil
 }
 
 #[test]
-fn windows_that_cannot_be_are_refused() {
+fn rejects_invalid_windows() {
     assert_eq!(TimeWindows::tumbling(Duration::from_micros(999)), Err(WindowError::Empty));
     assert_eq!(SlidingWindows::new(ms(0)), Err(WindowError::Empty));
     for advance_ms in [0, 11] {
@@ -55,7 +55,7 @@ fn a_late_record_is_dropped_from_each_closed_window() {
 }
 
 #[test]
-fn final_results_come_by_window_then_by_key_however_far_time_jumps() {
+fn final_results_are_ordered_by_window_then_key() {
     let builder =
         concatenation(TimeWindows::hopping(ms(10), ms(5)).unwrap(), EmitStrategy::OnWindowClose);
     let written = run(builder, &["l=a@7", "k=b@9", "l=c@2", "k=d@9000000"]);
@@ -104,7 +104,7 @@ fn sliding_windows_change_in_kafkas_order() {
 }
 
 #[test]
-fn timestamps_without_windows_fail_and_close_none() {
+fn invalid_timestamps_fail_without_closing_windows() {
     let longest = ms(i64::MAX as u64);
     for windows in [
         Windows::from(TimeWindows::tumbling(ms(10)).unwrap()),

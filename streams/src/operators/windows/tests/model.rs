@@ -1,4 +1,4 @@
-//! Each kind of window against its definition, on random input, with restarts.
+//! Checks each window kind against a model, with random input and restarts.
 
 use super::*;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,7 +27,7 @@ fn shown(results: &Results) -> Vec<String> {
         .collect()
 }
 
-/// The last update of each window, its final result, and what `suppress` lets through must all be `expected`.
+/// Asserts that each window's last update, final result and `suppress` output match `expected`.
 #[track_caller]
 fn check(windows: Windows, events: &[Event], expected: &Results, rng: &mut fastrand::Rng) {
     let mut outputs = Vec::new();
@@ -75,7 +75,7 @@ fn count(results: &mut Results, (start, end): (i64, i64), (key, at): Event) {
 }
 
 #[test]
-fn time_windows_count_what_arrives_while_they_are_open() {
+fn time_windows_count_records_while_open() {
     for mut rng in (0..SEEDS).map(fastrand::Rng::with_seed) {
         let (size, grace) = (rng.i64(1..15), rng.i64(0..8));
         let (advance, events) = (rng.i64((size / 4).max(1)..=size), events(&mut rng, 20));
