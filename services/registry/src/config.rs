@@ -13,23 +13,24 @@ pub struct RegistryConfig {
     pub bootstrap: String,
     /// Address of the REST API; port 0 takes a free one. Default `127.0.0.1:8081`.
     pub listen: SocketAddr,
-    /// The `http://` URL at which other instances reach this one. Default: the address listened on, if that is a single one.
-    /// With `rest.authentication=cluster` it becomes `https://`.
+    /// The `http://` URL at which other instances reach this one. Default: the listen address,
+    /// unless it is a wildcard. With `rest.authentication=cluster` it becomes `https://`.
     pub advertised_url: Option<String>,
-    /// Where the schemas are kept. Default `_schemas`.
+    /// Topic that stores the schemas. Default `_schemas`.
     pub topic: String,
-    /// Of a topic that has to be made. Default: 3, or the number of brokers if that is less.
+    /// Replication factor when creating the topic. Default: 3, capped at the number of brokers.
     pub replication_factor: Option<i16>,
     /// The group in which the instances elect their leader. Default `schema-registry`.
     pub group_id: String,
-    /// The compatibility level that counts until one is set over REST. Default `BACKWARD`.
+    /// Compatibility level that applies until one is set over REST. Default `BACKWARD`.
     pub compatibility: String,
-    /// The security keys of Kafka's clients, with the prefix `kafkastore.` or without, and `rest.*` for the logins of the API. Default: none, so both are open.
+    /// Kafka client security properties, optionally prefixed with `kafkastore.`, and `rest.*` for
+    /// API authentication. Default: no security for either.
     pub properties: Properties,
 }
 
 impl fmt::Debug for RegistryConfig {
-    /// The properties have passwords.
+    /// Omits the properties, which may contain passwords.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("RegistryConfig")
             .field("bootstrap", &self.bootstrap)
@@ -41,7 +42,7 @@ impl fmt::Debug for RegistryConfig {
 }
 
 impl RegistryConfig {
-    /// The defaults, with these brokers.
+    /// Creates the default configuration for these brokers.
     pub fn new(bootstrap: &str) -> RegistryConfig {
         RegistryConfig {
             bootstrap: bootstrap.to_owned(),
@@ -55,7 +56,7 @@ impl RegistryConfig {
         }
     }
 
-    /// The properties, with those of the prefix `kafkastore.` laid over them.
+    /// Returns the properties with `kafkastore.` overrides applied.
     pub(crate) fn client_properties(&self) -> Properties {
         let prefixed = self.properties.iter().filter_map(|(key, value)| {
             Some((key.strip_prefix("kafkastore.")?.to_owned(), value.clone()))

@@ -1,6 +1,6 @@
-//! Why a request is refused, with the codes that clients of Confluent's API know.
+//! Request errors, with Confluent-compatible codes.
 
-/// The answer to a request that fails.
+/// An error response.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Refusal {
     #[error("Subject '{0}' not found.")]
@@ -55,18 +55,17 @@ pub(crate) enum Refusal {
     Timeout(String),
     #[error("failed to forward the request to the leader: {0}")]
     Forward(String),
-    /// Nothing was written, so the request can go to whoever leads.
+    /// Nothing was written, so the request can be retried on the leader.
     #[error("the registry has no leader now ({0}); try again")]
     NoLeader(String),
     #[error(transparent)]
     Denied(#[from] http_login::Denied),
-    /// A failure of HTTP itself, whose code is its status.
+    /// An HTTP-level error whose code equals its status.
     #[error("{1}")]
     Http(u16, String),
 }
 
 impl Refusal {
-    /// The `error_code` of the answer.
     pub(crate) fn code(&self) -> u16 {
         match self {
             Self::NoSubject(_) => 40401,

@@ -1,24 +1,29 @@
-//! A schema registry with Confluent's REST API, for Avro, JSON Schema and Protobuf. It keeps all that it knows in one topic.
+//! A schema registry with Confluent's REST API, for Avro, JSON Schema and Protobuf. All state is
+//! stored in one topic.
 //!
-//! It knows Kafka through `client` alone; it must not know Connect, the broker's insides, or Kubernetes.
+//! This crate accesses Kafka only through `client`. It must not depend on Connect, broker internals
+//! or Kubernetes.
 //!
 //! * [`Registry::start`] runs an instance with a [`RegistryConfig`].
 //!
-//! Inside, each part knows only those before it:
+//! Each module depends only on those listed before it:
 //!
 //! * `format`: parsing, canonical forms and compatibility. Pure functions.
-//! * `state`: subjects, versions, ids, configs and modes. A state machine without I/O: records in, decisions out.
+//! * `state`: subjects, versions, ids, configs and modes. A state machine without I/O: records in,
+//!   decisions out.
 //! * `store`: the topic, its reader, the election of a leader, and the leader's writer.
 //! * `rest`: the routes, and the forwarding of changes to the leader.
 //!
 //! Invariants:
 //!
-//! * An id never stands for two schemas: not after a permanent delete, compaction, a restart or an import.
-//! * The state changes only by records that are read from the topic, so all instances have the same.
-//! * A change is answered when its records are committed on all in-sync replicas and read back.
-//! * Records are committed only under the producer epoch under which the topic was read to its end before they were decided. So a
-//!   leader that was replaced writes nothing, and a write with an unknown outcome is committed or aborted before the next decision.
-//! * An instance says that something does not exist only after it has read the topic to its end.
+//! * An id never identifies two schemas, even after a permanent delete, compaction, restart or
+//!   import.
+//! * Only records read from the topic change the state, so all instances converge.
+//! * A write is acknowledged once its records are committed on all in-sync replicas and read back.
+//! * The leader reads the topic to its end, decides and commits under a single producer epoch. A
+//!   replaced leader is therefore fenced, and a write with an unknown outcome is committed or
+//!   aborted before the next decision.
+//! * An instance returns "not found" only after reading the topic to its end.
 //!
 //! ```no_run
 //! # async fn run() -> Result<(), registry::StartError> {

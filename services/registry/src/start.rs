@@ -1,4 +1,4 @@
-//! Puts an instance together, in the order in which things can fail.
+//! Instance startup.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -17,38 +17,38 @@ use crate::rest::{self, TopicAccess};
 use crate::state::State;
 use crate::store::Store;
 
-/// Every serializer keeps a connection for a while; the port closes idle ones to make room.
+/// Serializers keep connections open. Idle ones are closed when the limit is reached.
 const LIMITS: Limits = Limits { connections: 1_024, request_timeout: Duration::from_secs(30) };
 
-/// Why an instance does not start.
+/// An error starting an instance.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum StartError {
-    /// A setting cannot work.
+    /// A setting is invalid.
     #[error("{0}")]
     Config(String),
     /// The port cannot be opened.
     #[error("failed to listen on {address}")]
     Listen {
-        /// What was asked for.
+        /// The listen address.
         address: SocketAddr,
-        /// Why.
+        /// The underlying error.
         source: std::io::Error,
     },
-    /// The brokers cannot be asked, or refuse.
+    /// The brokers are unreachable or rejected a request.
     #[error("failed to create or describe the topic {topic}")]
     Client {
         /// The registry's topic.
         topic: String,
-        /// Why.
+        /// The underlying error.
         source: ClientError,
     },
-    /// The topic exists, and schemas would not be safe in it, or it cannot be read.
+    /// The topic exists but is unreadable or unsafe for storing schemas.
     #[error("the topic {topic} cannot keep schemas: {reason}")]
     Topic {
         /// The registry's topic.
         topic: String,
-        /// What is wrong, and what to do.
+        /// The problem and how to fix it.
         reason: String,
     },
 }
@@ -58,10 +58,11 @@ pub enum StartError {
 pub struct Registry;
 
 impl Registry {
-    /// Makes the topic if it is missing, reads it to its end, and serves.
+    /// Creates the topic if needed, reads it to its end, and starts serving.
     ///
     /// # Errors
-    /// When a setting is wrong, the port is taken, no broker answers, or the topic is not one compacted partition.
+    /// If a setting is invalid, the port is in use, no broker responds, or the topic is not a
+    /// single compacted partition.
     pub async fn start(config: RegistryConfig) -> Result<RegistryHandle, StartError> {
         let level = rest::keyword(&config.compatibility).ok_or_else(|| {
             StartError::Config(Refusal::InvalidLevel(config.compatibility.clone()).to_string())
@@ -112,12 +113,13 @@ pub struct RegistryHandle {
 }
 
 impl RegistryHandle {
-    /// Where the REST API listens.
+    /// Returns the address of the REST API.
     pub fn addr(&self) -> SocketAddr {
         self.addr
     }
 
-    /// Answers the requests that have arrived, and leaves the group, so that another instance leads at once.
+    /// Completes in-flight requests and leaves the group, so that another instance takes over
+    /// immediately.
     pub async fn shutdown(self) {
         drop(self.running);
         if let Err(error) = self.served.await {
@@ -126,7 +128,7 @@ impl RegistryHandle {
     }
 }
 
-/// `None` when no address is known at which others could reach the instance.
+/// Returns `None` if the instance has no known reachable address.
 fn advertised_url(
     given: Option<&str>,
     addr: SocketAddr,
@@ -142,7 +144,7 @@ fn advertised_url(
     });
     match url.as_ref().and_then(|url| url.host_str().zip(url.port_or_known_default())) {
         Some((host, port)) => Ok(Some(format!("{scheme}://{host}:{port}"))),
-        // It is not repeated, since it may hold a password.
+        // Do not echo the URL, which may contain a password.
         None => Err(StartError::Config(format!("the advertised URL must be {scheme}://HOST:PORT"))),
     }
 }

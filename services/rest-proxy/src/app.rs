@@ -1,4 +1,4 @@
-//! What handlers work with.
+//! Shared handler state.
 
 use std::sync::Arc;
 
@@ -17,16 +17,16 @@ use crate::settings::Settings;
 pub(crate) struct App {
     pub(crate) settings: Settings,
     pub(crate) guard: Guard,
-    /// Where clients reach this instance, if that is configured. It has no slash at the end.
+    /// The advertised URL, if configured, without a trailing slash.
     pub(crate) url: Option<String>,
     pub(crate) registry: Arc<Registry>,
     pub(crate) sessions: Sessions,
     pub(crate) instances: Instances,
-    /// A permit for each byte of requests that may still be held.
+    /// Memory budget for requests, at one permit per byte.
     pub(crate) room: Arc<Semaphore>,
     pub(crate) metrics: Metrics,
-    /// Ends the waits for records, and the reading of streams.
+    /// Cancels polls and stream reads on shutdown.
     pub(crate) stopping: CancellationToken,
-    /// The streams of records that have answers to write.
+    /// Produce streams with pending responses.
     pub(crate) streams: TaskTracker,
 }

@@ -5,19 +5,22 @@ use std::net::SocketAddr;
 
 use transport::Properties;
 
-/// Settings of one instance. A field that is set wins over the key that it names.
+/// Settings of one instance. A field that is set overrides the corresponding property.
 #[derive(Clone, Default)]
 #[non_exhaustive]
 pub struct ProxyConfig {
-    /// Addresses of brokers, separated by commas. Default: `bootstrap.servers`, or `127.0.0.1:9092`.
+    /// Addresses of brokers, separated by commas. Default: `bootstrap.servers`, or
+    /// `127.0.0.1:9092`.
     pub bootstrap: Option<String>,
     /// Address of the API; port 0 takes a free one. Default: `listeners`, or `127.0.0.1:8082`.
     pub listen: Option<SocketAddr>,
-    /// The URL at which clients reach this instance. Default: `advertised.listeners`, or the host that a request names.
+    /// The URL at which clients reach this instance. Default: `advertised.listeners`, or the host
+    /// that a request names.
     pub advertised_url: Option<String>,
     /// URLs of the schema registry, separated by commas. Default: `schema.registry.url`, or none.
     pub registry_url: Option<String>,
-    /// The keys of `kafka-rest.properties`, the security keys of Kafka's clients, and `rest.*` for the logins of the API.
+    /// Properties from `kafka-rest.properties`, Kafka client security properties, and `rest.*` for
+    /// API authentication.
     pub properties: Properties,
 }
 

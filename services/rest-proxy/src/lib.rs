@@ -1,23 +1,26 @@
-//! A REST proxy with Confluent's APIs v2 and v3: it produces, consumes in groups and administers a cluster over HTTP.
+//! A REST proxy with Confluent's APIs v2 and v3: it produces, consumes in groups and administers a
+//! cluster over HTTP.
 //!
-//! It knows Kafka through `client` alone; it must not know Connect's worker, the broker's insides, or Kubernetes.
+//! This crate accesses Kafka only through `client`. It must not depend on the Connect worker,
+//! broker internals or Kubernetes.
 //!
 //! * [`RestProxy::start`] runs an instance with a [`ProxyConfig`].
 //!
-//! Inside, each part knows only those before it:
+//! Each module depends only on those listed before it:
 //!
 //! * `settings`: the keys of `kafka-rest.properties`.
 //! * `json_text`: JSON that is split or rewritten without being parsed.
-//! * `schemas` and `embedded`: keys and values between JSON and bytes.
-//! * `sessions`: who sent a request, and that caller's client. `produce` and `consumers` work with it.
-//! * `http`: what all routes share. `v2` and `v3` are the routes.
+//! * `schemas` and `embedded`: conversion of keys and values between JSON and bytes.
+//! * `sessions`: authentication and per-caller clients, used by `produce` and `consumers`.
+//! * `http`: the layer shared by the routes in `v2` and `v3`.
 //!
 //! Invariants:
 //!
-//! * The proxy has no rights of its own: a request reaches brokers and registry with its caller's login, or with none. Only a
-//!   proxy without logins may have a password for the registry.
-//! * A record is answered with an offset only after the brokers have acknowledged it.
-//! * A consumer's position passes a record only when an answer that has it is written to the socket.
+//! * The proxy has no permissions itself. Requests reach the brokers and registry with the caller's
+//!   credentials, or anonymously. Only a proxy without authentication may have a registry password.
+//! * A record's offset is returned only after the brokers have acknowledged it.
+//! * A consumer advances past a record only after the response containing it is written to the
+//!   socket.
 //! * Sessions, consumer instances and the bytes of requests are limited.
 
 mod app;

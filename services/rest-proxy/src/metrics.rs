@@ -1,4 +1,4 @@
-//! What `/metrics` shows.
+//! Metrics served at `/metrics`.
 
 use std::time::Duration;
 

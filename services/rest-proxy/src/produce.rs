@@ -1,4 +1,4 @@
-//! Writes the records of a request, and learns what became of each.
+//! Produces a request's records and collects their outcomes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,12 +11,12 @@ use crate::error::{Code, Refusal};
 use crate::metrics::Metrics;
 use crate::sessions::Session;
 
-/// How long brokers get to make a topic that is missing, if they do so.
+/// Time allowed for automatic topic creation.
 const CREATION_TIME: Duration = Duration::from_secs(2);
 
 pub(crate) type Outcome = Result<RecordMetadata, Refusal>;
 
-/// The topic, looked up anew if it seems to lack the `highest` partition.
+/// Returns the topic's metadata, refreshing it if the `highest` partition is missing.
 pub(crate) async fn topic(
     session: &Session,
     name: &Str,
@@ -37,7 +37,7 @@ pub(crate) async fn topic(
     Ok(client.topic(name).await?)
 }
 
-/// The topic as the brokers have it now. It is not made.
+/// Fetches the topic's current metadata without creating it.
 pub(crate) async fn describe(
     session: &Session,
     name: &str,
@@ -50,16 +50,16 @@ pub(crate) async fn describe(
     }
 }
 
-/// Records that the producer has taken or refused.
+/// Records that the producer has accepted or rejected.
 #[derive(Debug, Default)]
 pub(crate) struct Sent {
     deliveries: Deliveries,
-    /// By their places among all, in order.
+    /// Rejected records, ordered by index.
     refused: Vec<(usize, ProduceError)>,
 }
 
 impl Sent {
-    /// A record that is refused for what it is keeps no other from being written.
+    /// An invalid record does not prevent the others from being written.
     pub(crate) async fn new(session: &Session, records: &[ProducerRecord]) -> Sent {
         let mut sent = Sent::default();
         while let Some(rest) = records.get(sent.len()..)
@@ -77,7 +77,7 @@ impl Sent {
         self.deliveries.len() + self.refused.len()
     }
 
-    /// Waits for the brokers. The outcomes have the order of the records.
+    /// Waits for acknowledgements and returns the outcomes in record order.
     pub(crate) async fn outcomes(self, metrics: &Metrics) -> Vec<Outcome> {
         let (count, mut taken) = (self.len(), self.deliveries.results().await.into_iter());
         let mut refused = self.refused.into_iter().peekable();

@@ -1,4 +1,4 @@
-//! Who sent a request, and the client that acts as that caller.
+//! Authentication and per-caller Kafka clients.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -20,10 +20,10 @@ use crate::error::{Code, Refusal};
 use crate::schemas::{Registry, Schemas, Threads};
 use crate::settings::{Security, Settings};
 
-/// Then a session is made anew, so that what it has learnt of topics and schemas does not pile up.
+/// Sessions are recreated after this time to bound their topic and schema caches.
 const LIFETIME: Duration = Duration::from_secs(300);
 
-/// What requests with the same credentials share.
+/// State shared by requests with the same credentials.
 #[derive(Debug)]
 pub(crate) struct Session {
     pub(crate) client: Client,
@@ -55,7 +55,7 @@ pub(crate) struct Sessions {
     registry: Arc<Registry>,
     threads: Threads,
     limit: usize,
-    /// By the whole header `Authorization`, and not by the user: another password never finds a session.
+    /// Keyed by the full `Authorization` header, so a different password never matches a session.
     all: Mutex<HashMap<Option<HeaderValue>, Entry>>,
 }
 
@@ -87,7 +87,8 @@ impl Sessions {
         self.security.access.as_ref().filter(|access| !access.exempts(request))
     }
 
-    /// Who sent a request; None where it needs no login. A password is verified again at least every 30 seconds.
+    /// Authenticates a request, or returns `None` if that is not required. Passwords are reverified
+    /// at least every 30 seconds.
     pub(crate) async fn user(&self, request: &Parts) -> Result<Option<Principal>, Refusal> {
         if self.security.requires_tls() && is_plain(request) {
             return Err(Denied::NotEncrypted.into());
@@ -100,7 +101,6 @@ impl Sessions {
         Ok(Some(access.user(request).await?.principal))
     }
 
-    /// The sender of a request, and its session.
     pub(crate) async fn of(
         &self,
         request: &Parts,
@@ -112,7 +112,7 @@ impl Sessions {
         Ok((user, Arc::clone(session)))
     }
 
-    /// When there is no room, the session that was not used for longest goes. Its requests keep it until they are answered.
+    /// Evicts the least recently used session when full. In-flight requests keep it alive.
     fn cell(&self, login: Option<HeaderValue>) -> Arc<OnceCell<Arc<Session>>> {
         let (mut all, now) = (self.all.lock(), Instant::now());
         if all.len() >= self.limit

@@ -1,4 +1,4 @@
-//! Puts an instance together, in the order in which things can fail, and takes it apart.
+//! Instance startup and shutdown.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -21,23 +21,23 @@ use crate::sessions::Sessions;
 use crate::settings::{Listener, Security, Settings};
 use crate::{ProxyConfig, http, v2, v3};
 
-/// For each step of a stop. The three are over within the 30 seconds that Kubernetes gives.
+/// Timeout for each of the three shutdown steps, to fit Kubernetes' 30-second grace period.
 const STOP_TIMEOUT: Duration = Duration::from_secs(8);
 const EXPIRY_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Why an instance does not start.
+/// An error starting an instance.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum StartError {
-    /// A setting cannot work.
+    /// A setting is invalid.
     #[error(transparent)]
     Config(#[from] SettingsError),
     /// The port cannot be opened.
     #[error("failed to listen on {address}")]
     Listen {
-        /// What was asked for.
+        /// The listen address.
         address: SocketAddr,
-        /// Why.
+        /// The underlying error.
         source: std::io::Error,
     },
 }
@@ -47,10 +47,10 @@ pub enum StartError {
 pub struct RestProxy;
 
 impl RestProxy {
-    /// Opens the port and serves. No broker is asked before a request needs one.
+    /// Binds the port and starts serving. Broker connections are opened on demand.
     ///
     /// # Errors
-    /// When a setting is wrong, or the port is taken.
+    /// If a setting is invalid or the port is in use.
     pub async fn start(config: ProxyConfig) -> Result<ProxyHandle, StartError> {
         let settings = Settings::new(&config)?;
         let listener = Listener::new(&config).await?;
@@ -88,7 +88,7 @@ async fn serve(app: Arc<App>, socket: TcpListener) {
             app.instances.expire();
             app.sessions.expire();
         }
-        // The port would close a stream's connection as one that waits for its client.
+        // Otherwise the server would close a stream's connection as idle.
         app.streams.close();
         let _ = timeout(STOP_TIMEOUT, app.streams.wait()).await;
         close.cancel();
@@ -111,20 +111,21 @@ pub struct ProxyHandle {
 }
 
 impl ProxyHandle {
-    /// Where the API listens.
+    /// Returns the address of the API.
     pub fn addr(&self) -> SocketAddr {
         self.addr
     }
 
-    /// Gives an instance that has no schema registry the one at this URL.
+    /// Sets the schema registry URL, unless one is already configured.
     ///
     /// # Errors
-    /// When it is no URL.
+    /// If `url` is invalid.
     pub fn use_registry(&self, url: &str) -> Result<(), SettingsError> {
         self.app.registry.use_urls(url)
     }
 
-    /// Answers the requests that have arrived; then consumer instances commit, if they do so by themselves, and leave their groups.
+    /// Completes in-flight requests. Consumer instances then commit, if auto-commit is enabled, and
+    /// leave their groups.
     pub async fn shutdown(self) {
         drop(self.running);
         if let Err(error) = self.served.await {

@@ -1,4 +1,5 @@
-//! Compatibility levels: which earlier versions a new schema is compared with, and in which direction.
+//! Compatibility levels: which earlier versions a new schema is compared with, and in which
+//! direction.
 
 use serde::{Deserialize, Serialize};
 
@@ -20,7 +21,7 @@ pub(crate) enum Level {
 }
 
 impl Level {
-    /// How many of the latest versions count.
+    /// Returns how many recent versions are checked.
     pub(crate) fn reach(self) -> usize {
         match self {
             Self::None => 0,
@@ -29,7 +30,7 @@ impl Level {
         }
     }
 
-    /// Sentences that say why `new` may not follow `old`, which is version `version`.
+    /// Describes the incompatibilities of `new` with `old`, which is version `version`.
     pub(crate) fn objections(self, new: &Parsed, old: &Parsed, version: i32) -> Vec<String> {
         let mut objections = Vec::new();
         if !matches!(self, Self::None | Self::Forward | Self::ForwardTransitive) {

@@ -1,6 +1,6 @@
-//! Schemas of the three formats: parsing, the forms in which they are stored, and which can read the data of which.
+//! Parsing, canonical forms and compatibility checks for the three schema formats.
 //!
-//! It knows nothing of subjects or versions: whoever parses a schema brings the texts that it refers to.
+//! This module is independent of subjects and versions. Callers supply referenced schemas.
 
 mod avro;
 mod json;
@@ -18,10 +18,9 @@ pub(crate) const AVRO: &str = "AVRO";
 pub(crate) const JSON: &str = "JSON";
 pub(crate) const PROTOBUF: &str = "PROTOBUF";
 
-/// A name, or a path of names. Parsers keep a copy of it for each thing inside.
+/// Maximum length of a qualified name. Parsers copy it for each nested element.
 const MAX_NAME_BYTES: usize = 1_024;
 
-/// Why a text is not a schema, and where.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct InvalidSchema(String);
@@ -44,12 +43,11 @@ pub(crate) struct Import<'a> {
     pub(crate) text: &'a str,
 }
 
-/// A valid schema.
 #[derive(Debug)]
 pub(crate) struct Parsed {
-    /// The same for texts that differ in spaces, or in how they spell the same thing.
+    /// Form that is independent of whitespace and equivalent spellings.
     pub(crate) canonical: String,
-    /// The same also for texts that differ in an order that means nothing.
+    /// Form that is also independent of insignificant ordering.
     pub(crate) normalized: String,
     model: Model,
 }
@@ -62,7 +60,7 @@ enum Model {
 }
 
 impl Parsed {
-    /// Each of `imports` comes behind those that it refers to itself.
+    /// Parses a schema. `imports` must be in dependency order.
     pub(crate) fn new(
         schema_type: &str,
         text: &str,
@@ -86,7 +84,7 @@ impl Parsed {
         if normalize { &self.normalized } else { &self.canonical }
     }
 
-    /// A fault for which a new schema is refused, though one that is stored already stays usable.
+    /// Returns a defect that is rejected in new schemas but tolerated in stored ones.
     pub(crate) fn flaw(&self) -> Option<InvalidSchema> {
         match &self.model {
             Model::Avro(schema) => schema.invalid_default(),
@@ -103,7 +101,7 @@ impl Parsed {
         }
     }
 
-    /// Why a reader with this schema cannot read all that is written with `writer`; empty when it can.
+    /// Returns the incompatibilities that prevent this schema from reading `writer`'s data.
     pub(crate) fn read(&self, writer: &Parsed) -> Vec<Incompatibility> {
         match (&self.model, &writer.model) {
             (Model::Avro(reader), Model::Avro(writer)) => avro::compare(reader, writer),

@@ -1,4 +1,4 @@
-//! What the tests of the formats share.
+//! Test helpers for schema formats.
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{Parsed, walk};
 
-/// The kinds and places of what keeps `reader` from reading the data of `writer`.
+/// Returns the kind and path of each incompatibility.
 pub(super) fn verdict(schema_type: &str, reader: &str, writer: &str) -> Vec<String> {
     let parse =
         |text| Parsed::new(schema_type, text, &[]).unwrap_or_else(|e| panic!("{text}: {e}"));
@@ -24,7 +24,7 @@ pub(super) fn seeded() -> ProptestConfig {
     }
 }
 
-/// JSON whose keys and strings are of `words`.
+/// Generates JSON with keys and strings drawn from `words`.
 pub(super) fn any_json(words: &'static [&'static str]) -> impl Strategy<Value = Value> {
     let word = move || prop::sample::select(words);
     let leaf = prop_oneof![

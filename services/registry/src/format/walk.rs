@@ -1,14 +1,13 @@
-//! The state of a comparison of two schemas, which may both refer to themselves.
+//! State of a comparison of two possibly recursive schemas.
 
 use std::collections::HashSet;
 use std::fmt;
 use std::hash::Hash;
 
-/// Pairs of types that one comparison may look at.
+/// Maximum type pairs visited per comparison.
 const MAX_STEPS: usize = 500_000;
-/// Pairs of types inside each other, through names and references too.
+/// Maximum nesting depth, including through names and references.
 const MAX_DEPTH: usize = 200;
-/// Findings that are reported for one comparison.
 const MAX_FINDINGS: usize = 50;
 
 /// One reason for which a reader cannot read a writer's data.
@@ -31,25 +30,25 @@ impl fmt::Display for Incompatibility {
     }
 }
 
-/// A path for people: that of the whole schema is empty otherwise.
+/// Formats a path for display, so that the root is not empty.
 pub(super) fn shown(path: &str) -> &str {
     if path.is_empty() { "/" } else { path }
 }
 
-/// What was compared and found so far. `K` names a pair of types.
+/// Visited pairs and findings. `K` identifies a pair of types.
 #[derive(Debug)]
 pub(super) struct Walk<K, C = ()> {
-    /// What a format computes once for the whole comparison.
+    /// Format-specific cache.
     pub(super) cache: C,
     seen: HashSet<K>,
     /// The keys of `seen`, oldest first.
     order: Vec<K>,
     found: Vec<Incompatibility>,
-    /// As the length of `found`, without its limit.
+    /// Total number of findings, including those beyond the limit of `found`.
     failures: usize,
     steps: usize,
     depth: usize,
-    /// The limit that was passed.
+    /// The limit that was exceeded.
     gave_up: Option<String>,
 }
 
@@ -66,7 +65,7 @@ impl<K: Clone + Eq + Hash, C: Default> Walk<K, C> {
         }
     }
 
-    /// Counts work; false when there has been too much.
+    /// Counts a step. Returns `false` once the limit is exceeded.
     pub(super) fn step(&mut self) -> bool {
         self.steps += 1;
         if self.gave_up.is_none() && (self.steps > MAX_STEPS || self.depth >= MAX_DEPTH) {
@@ -79,7 +78,7 @@ impl<K: Clone + Eq + Hash, C: Default> Walk<K, C> {
         self.gave_up = Some(limit);
     }
 
-    /// Compares a pair, unless that was done or is being done: whatever is wrong with it is found there.
+    /// Compares a pair only on its first visit, which reports all of its incompatibilities.
     pub(super) fn once(&mut self, pair: K, compare: impl FnOnce(&mut Self)) {
         if self.step() && self.seen.insert(pair.clone()) {
             self.order.push(pair);
@@ -89,8 +88,7 @@ impl<K: Clone + Eq + Hash, C: Default> Walk<K, C> {
         }
     }
 
-    /// Whether one of several alternatives fits. One that does not leaves no trace, since what was taken for granted inside it
-    /// does not hold.
+    /// Tries one alternative. On failure, rolls back its state because its assumptions do not hold.
     pub(super) fn fits(&mut self, compare: impl FnOnce(&mut Self)) -> bool {
         let (seen, found, failures) = (self.order.len(), self.found.len(), self.failures);
         compare(self);

@@ -1,4 +1,4 @@
-//! Who may do what, when the API has logins. Every user may read; a change needs a right on a topic.
+//! Authorization. Any authenticated user may read. Writes require a topic ACL.
 
 use axum::http::Method;
 use axum::http::request::Parts;
@@ -9,24 +9,22 @@ use crate::error::Refusal;
 
 const OPEN_PATHS: [&str; 3] = ["/livez", "/readyz", "/metrics"];
 
-/// Who sent a request.
 #[derive(Clone, Debug)]
 pub(super) enum Sender {
     User(User),
-    /// It came without TLS while logins are optional, and may do everything.
+    /// A plaintext caller while authentication is optional. Has full access.
     Exempt,
 }
 
-/// The logins of an instance.
 #[derive(Debug)]
 pub(crate) struct TopicAccess {
     pub(crate) access: Access,
-    /// Where the schemas are kept.
+    /// The schemas topic.
     pub(crate) topic: String,
 }
 
 impl TopicAccess {
-    /// Adds its sender to a request.
+    /// Authenticates a request and attaches its sender.
     pub(super) async fn log_in(&self, request: &mut Parts) -> Result<(), Refusal> {
         if self.access.exempts(request) {
             request.extensions.insert(Sender::Exempt);
@@ -37,7 +35,7 @@ impl TopicAccess {
         Ok(())
     }
 
-    /// Who may write the schemas' topic may make every change.
+    /// Authorizes a change. Write access to the schemas topic allows every change.
     pub(super) async fn allow_change(&self, input: &Input) -> Result<(), Refusal> {
         let user = match input.sender.as_ref().ok_or(Denied::NoLogin)? {
             Sender::User(user) => user,

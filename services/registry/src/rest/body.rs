@@ -1,4 +1,4 @@
-//! What a request says in its body.
+//! Request body parsing.
 
 use serde_json::{Map, Value};
 
@@ -7,7 +7,7 @@ use crate::error::Refusal;
 use crate::state::{Candidate, Definition};
 
 impl Input {
-    /// The members of the body, without those that are null.
+    /// Returns the body's non-null members.
     pub(super) fn object(&self) -> Result<Map<String, Value>, Refusal> {
         let body = self.body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&self.body);
         let mut object: Map<String, Value> = serde_json::from_slice(body)
@@ -40,7 +40,7 @@ impl Input {
     }
 }
 
-/// Whether a value says nothing, as `{"tags": {}}` does.
+/// Returns whether a value is recursively empty, like `{"tags": {}}`.
 fn is_empty(value: &Value) -> bool {
     match value {
         Value::Null => true,

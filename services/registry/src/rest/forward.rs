@@ -1,4 +1,4 @@
-//! Brings a change to the instance that leads: this one, or another.
+//! Routes writes to the leader.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,25 +15,25 @@ use crate::error::Refusal;
 use crate::state::{Decision, State};
 use crate::store::Leader;
 
-/// Marks a request that another instance has forwarded. It is not forwarded again, so that it cannot go round.
+/// Marks a forwarded request, to prevent forwarding loops.
 pub(super) const FORWARDED: &str = "x-registry-forwarded";
-/// How long a change waits for a leader: longer than it takes to replace one that was killed.
+/// How long a write waits for a leader. Longer than a failover.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(25);
-/// Pause before the leader is looked for again.
+/// Delay between leader lookups.
 const PAUSE: Duration = Duration::from_millis(50);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A client that talks to the URL that it is given, and to nobody else.
+/// Builds a client that connects only to the given URL.
 pub(crate) fn forwarder(properties: &Properties) -> Result<reqwest::Client, SettingsError> {
     http_login::peer_client(properties, |client| {
-        // A kept connection may be closed as a request is sent, and then nobody knows whether it was carried out.
+        // A pooled connection may close mid-request, leaving the outcome unknown.
         client.pool_max_idle_per_host(0).connect_timeout(CONNECT_TIMEOUT).timeout(ANSWER_TIMEOUT)
     })
 }
 
 impl App {
-    /// Answers a request that changes something. It is tried again only while it is certain that nothing was written.
+    /// Handles a write request. Retries only if nothing can have been written.
     pub(super) async fn change(
         &self,
         input: &Input,
@@ -70,7 +70,7 @@ impl App {
 
     async fn forward(&self, input: &Input, url: &str) -> Answer {
         let path = input.uri.path_and_query().map_or("/", |path| path.as_str());
-        // The HTTP client would take a backslash for a slash.
+        // The HTTP client would treat a backslash as a slash.
         let path = path.replace('\\', "%5C");
         let request = self
             .forwarder
@@ -88,7 +88,7 @@ impl App {
         let exchanged = tokio::select! {
             biased;
             exchanged = exchange => exchanged,
-            // One that is paused would keep the client waiting for nothing.
+            // Stop waiting for a leader that may be paused.
             () = self.store.election.replaced(&leader) => return Err(unknown("it was replaced".to_owned())),
         };
         let (status, body) = exchanged.map_err(|error| match error.is_connect() {
@@ -99,13 +99,13 @@ impl App {
         let refused = status.is_server_error().then(|| serde_json::from_slice::<Value>(&body).ok());
         match refused.flatten() {
             Some(refused) if refused["error_code"] == no_leader.code() => Err(no_leader),
-            // It has started again with TLS, and is about to advertise that.
+            // The leader restarted with TLS and will advertise its new URL shortly.
             _ if status == StatusCode::UPGRADE_REQUIRED => Err(no_leader),
             _ => Ok(respond(status, body)),
         }
     }
 
-    /// Answers a request that changes nothing.
+    /// Handles a read-only request.
     pub(super) async fn read(
         &self,
         question: impl FnOnce(&State) -> Result<Value, Refusal> + Send + 'static,

@@ -12,8 +12,9 @@ use crate::error::Refusal;
 use crate::state::Shown;
 use crate::store::Leader;
 
-/// An instance serves when it has read the topic, and then returns the schemas that it knows whatever happens to the brokers. After
-/// the topic has lost records, a restart would drop their last copy and give their ids out again, so that is only a metric.
+/// Always succeeds: once it has read the topic, an instance serves known schemas even without
+/// brokers. Record loss is reported only as a metric, because a restart would drop the last copy
+/// and reuse the ids.
 pub(super) async fn probe() -> &'static str {
     "ok\n"
 }

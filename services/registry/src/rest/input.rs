@@ -1,4 +1,4 @@
-//! What a request says, in its path and its query.
+//! Path and query parameters.
 
 use std::collections::HashMap;
 
@@ -13,17 +13,17 @@ use crate::error::Refusal;
 use crate::state::{CONTEXT_PREFIX, Selector, Shown};
 
 const MAX_SUBJECT_BYTES: usize = 1_024;
-/// How clients name the only context that there is, and all contexts.
+/// Prefixes for the default context, which is the only one, and for all contexts.
 const DEFAULT_CONTEXT: [&str; 2] = [":.:", ":*:"];
 
-/// A whole request. It is kept as it came, so that it can be forwarded.
+/// A buffered request, kept unmodified for forwarding.
 #[derive(Clone, Debug)]
 pub(super) struct Input {
     pub(super) method: Method,
     pub(super) uri: Uri,
     pub(super) body: Bytes,
     pub(super) is_forwarded: bool,
-    /// Who sent it, if the API has logins.
+    /// The caller, if authentication is enabled.
     pub(super) sender: Option<Sender>,
     path: HashMap<String, String>,
     query: HashMap<String, String>,
@@ -50,7 +50,7 @@ pub(super) fn bad_request(why: impl ToString) -> Refusal {
     Refusal::Http(400, why.to_string())
 }
 
-/// A level or a mode, however its letters are typed.
+/// Parses a level or mode, ignoring case.
 pub(crate) fn keyword<T: DeserializeOwned>(text: &str) -> Option<T> {
     serde_json::from_value(text.trim().to_ascii_uppercase().into()).ok()
 }
@@ -117,7 +117,7 @@ impl Input {
         })
     }
 
-    /// The part of a list that `offset` and `limit` name. A negative limit is none.
+    /// Paginates by `offset` and `limit`. A negative limit means unlimited.
     pub(super) fn page<T>(&self, all: impl IntoIterator<Item = T>) -> Result<Vec<T>, Refusal> {
         let number = |name| match self.text(name).trim() {
             "" => Ok(None),

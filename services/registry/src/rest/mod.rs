@@ -27,10 +27,9 @@ pub(crate) use forward::forwarder;
 pub(crate) use input::keyword;
 
 const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
-/// Twice the largest schema that can be stored: a request may have it with spaces and comments.
+/// Twice the maximum stored schema size, to allow for whitespace and comments.
 const MAX_BODY_BYTES: usize = 2 << 20;
 
-/// What handlers work with.
 #[derive(Clone, Debug)]
 struct App {
     store: Arc<Store>,
@@ -80,13 +79,13 @@ pub(crate) fn router(
         })
         .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
         .with_state(App { store, forwarder, access: access.clone() });
-    // Around the routes, so that it runs before one is chosen.
+    // Wrap the router so that the middleware runs before routing.
     Router::new()
         .fallback_service(routes)
         .layer(from_fn_with_state(Arc::new((guard, access)), admit))
 }
 
-/// Refuses what the guard forbids and who has not logged in, and takes `/subjects/` for `/subjects`.
+/// Applies the guard, authenticates the caller and treats `/subjects/` as `/subjects`.
 async fn admit(
     State(checks): State<Arc<(Guard, Option<Arc<TopicAccess>>)>>,
     mut request: Request,

@@ -1,4 +1,4 @@
-//! `/schemas`, and how schemas are shown.
+//! `/schemas` and schema rendering.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use crate::error::Refusal;
 use crate::format::{AVRO, JSON, PROTOBUF};
 use crate::state::{Definition, Shown, State, Version};
 
-/// A schema in the `format` that the request asks for.
+/// Renders a schema in the requested `format`.
 pub(super) fn show(
     state: &State,
     definition: &Definition,
@@ -25,7 +25,8 @@ pub(super) fn show(
         (format @ "resolved", AVRO) | (format @ "ignore_extensions", PROTOBUF) => {
             return Err(Refusal::Unsupported(format!("format={format}")));
         }
-        // Clients ask for a format before they know the type, and get the text if the type has no such format.
+        // Clients ask for a format before they know the type, and get the text if the type has no
+        // such format.
         _ => {}
     }
     Ok(shown)
@@ -46,7 +47,7 @@ pub(super) fn show_version(
     Ok(shown)
 }
 
-/// The text alone of what [`show`] gives.
+/// Returns only the schema text from the output of [`show`].
 pub(super) fn bare(shown: Value) -> Response {
     respond(StatusCode::OK, shown["schema"].as_str().unwrap_or_default().to_owned())
 }
@@ -72,7 +73,7 @@ pub(super) async fn list(app: extract::State<App>, input: Input) -> Answer {
     .await
 }
 
-/// An id never changes its meaning, so one that is known is returned without asking the brokers.
+/// Ids are immutable, so a known id is served without contacting the brokers.
 async fn find(app: &App, input: Input) -> Result<Value, Refusal> {
     let (id, with_max_id) = (input.id()?, input.flag("fetchMaxId")?);
     let is_known = !with_max_id && app.store.log.peek(|state| state.by_id(id).is_ok()).await;

@@ -27,7 +27,7 @@ pub(super) async fn set_config(app: extract::State<App>, input: Input) -> Answer
     for (key, value) in input.object()? {
         let value = text(&value);
         match key.as_str() {
-            // The second is how a config is shown, and some tools send back what they were shown.
+            // Responses use the second name, and some tools send it back.
             "compatibility" | "compatibilityLevel" => {
                 let level = keyword(&value).ok_or(Refusal::InvalidLevel(value))?;
                 change.compatibility_level = Some(level);

@@ -54,7 +54,7 @@ pub(super) async fn lookup(app: extract::State<App>, input: Input) -> Answer {
 
 pub(super) async fn register(app: extract::State<App>, input: Input) -> Answer {
     let candidate = input.candidate()?;
-    // Most requests come from serializers that start, with a schema that is there: those need no leader.
+    // Most requests are from starting serializers with a registered schema, and need no leader.
     let (known, asked) = (candidate.clone(), input.clone());
     let found = app.store.log.read(move |state| {
         Ok(state.registered(&known).and_then(|version| show_version(state, version, &asked)))

@@ -1,4 +1,4 @@
-//! How a record changes the state. The result is the same whether or not compaction has removed earlier records of its key.
+//! Applies records to the state. Compaction of earlier records does not affect the result.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::Hash;
@@ -9,7 +9,6 @@ use serde::de::DeserializeOwned;
 use super::record::{DeleteSubjectValue, IdValue, ModeValue, RetiredIdValue, SchemaValue};
 use super::{CONTEXT_PREFIX, Config, Entry, Key, Record, Retired, State, Version};
 
-/// Why a record changes nothing, though somebody may expect it to.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum PassedOver {
     #[error("it cannot be read: {0}")]
@@ -22,7 +21,7 @@ impl State {
     pub(crate) fn apply(&mut self, record: &Record) -> Result<(), PassedOver> {
         let key: Key = serde_json::from_slice(&record.key)?;
         if key != Key::Unknown && key.encode() != record.key {
-            // A copy, since the record's key holds on to all that was fetched with it.
+            // Copy the key to avoid retaining the whole fetch buffer.
             self.spellings.entry(key.clone()).or_default().insert(record.key.to_vec().into());
         }
         match key {
@@ -113,7 +112,7 @@ impl State {
         }
     }
 
-    /// Another registry forgets soft deleted versions so, before an import.
+    /// Drops soft-deleted versions, as other registries do before an import.
     fn clear(&mut self, subject: Option<&str>) {
         let deleted = self.within(subject).filter(|version| version.deleted);
         let places: Vec<_> = deleted.map(|v| (v.subject.clone(), v.version)).collect();

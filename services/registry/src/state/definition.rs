@@ -1,4 +1,4 @@
-//! A schema as it is stored, and the way from there to a parsed one.
+//! Stored schema definitions and their parsing.
 
 use std::collections::HashSet;
 
@@ -10,12 +10,12 @@ use super::State;
 use crate::error::Refusal;
 use crate::format::{AVRO, Import, Parsed};
 
-/// Schemas that one schema refers to, directly or not.
+/// Maximum transitive references per schema.
 const MAX_REFERENCES: usize = 1_000;
-/// The length of a chain of references.
+/// Maximum length of a reference chain.
 const MAX_REFERENCE_DEPTH: usize = 50;
 
-/// All that an id stands for.
+/// The content that a schema id identifies.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Definition {
@@ -23,7 +23,7 @@ pub(crate) struct Definition {
     pub(crate) schema_type: String,
     #[serde(default, deserialize_with = "list", skip_serializing_if = "Vec::is_empty")]
     pub(crate) references: Vec<Reference>,
-    /// Only in records of another registry; handed on to clients.
+    /// Written only by other registries, and passed through to clients.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) metadata: Option<Value>,
     /// As `metadata`.
@@ -33,7 +33,7 @@ pub(crate) struct Definition {
     pub(crate) schema: String,
 }
 
-/// Where the schema is that another one knows by `name`.
+/// A reference to another schema under `name`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Reference {
     pub(crate) name: String,
@@ -59,7 +59,7 @@ fn list<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Reference>, D::Error> 
 }
 
 impl Definition {
-    /// The same in canonical or normalized form; `parsed` is what its text says.
+    /// Returns the canonical or normalized definition, given its `parsed` text.
     pub(super) fn in_form(&self, parsed: &Parsed, normalize: bool) -> Definition {
         let mut formed = Definition { schema: parsed.form(normalize).to_owned(), ..self.clone() };
         if normalize {
@@ -70,7 +70,7 @@ impl Definition {
     }
 }
 
-/// The schemas that one needs, each behind those that it needs itself.
+/// A schema's transitive references, in dependency order.
 #[derive(Default)]
 struct Imports<'a> {
     list: Vec<Import<'a>>,
@@ -78,7 +78,8 @@ struct Imports<'a> {
 }
 
 impl State {
-    /// What is remembered of a schema that is deleted permanently. The ids of its references count, since version numbers are used again.
+    /// Fingerprints a permanently deleted schema. Uses the ids of its references, because version
+    /// numbers are reused.
     pub(super) fn fingerprint(&self, definition: &Definition) -> String {
         let id = |to: &Reference| self.entry(&to.subject, to.version).map(|target| target.id);
         let targets: Vec<_> = definition.references.iter().map(id).collect();

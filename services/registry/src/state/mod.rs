@@ -1,4 +1,4 @@
-//! What the registry knows, as a state machine without I/O.
+//! The registry's state machine. Performs no I/O.
 //!
 //! Only records of the topic change the state ([`State::apply`]). `query` serves reads. `write`
 //! returns a [`Decision`]: records to append, and the response to send once they are read back.
@@ -23,7 +23,7 @@ use record::Key;
 pub(crate) use record::{Record, Version};
 pub(crate) use write::{Config, Mode};
 
-/// Subjects that begin so belong to a context, which has ids of its own.
+/// Prefix of subjects in a context, which has a separate id space.
 pub(crate) const CONTEXT_PREFIX: &str = ":.";
 
 /// A subject and one of its versions.
@@ -31,9 +31,9 @@ type Place = (String, i32);
 
 #[derive(Debug, Default)]
 pub(crate) struct State {
-    /// Soft deleted versions too. No subject is empty.
+    /// Includes soft-deleted versions. No subject is empty.
     subjects: BTreeMap<String, BTreeMap<i32, Entry>>,
-    /// The versions that have an id. No set is empty, here and in the next two.
+    /// Versions by id. The sets in this and the next two fields are never empty.
     uses: BTreeMap<i32, BTreeSet<Place>>,
     /// An import can give one schema several ids.
     ids: HashMap<Arc<Definition>, BTreeSet<i32>>,
@@ -47,27 +47,28 @@ pub(crate) struct State {
     max_id: i32,
     configs: BTreeMap<Option<String>, Config>,
     modes: BTreeMap<Option<String>, Mode>,
-    /// Keys that an old registry has written with other bytes than we do.
+    /// Alternative key encodings written by older registries.
     spellings: HashMap<Key, BTreeSet<Bytes>>,
-    /// The level where no config names one.
+    /// Level used when none is configured.
     default_level: Level,
 }
 
 #[derive(Debug)]
 struct Entry {
     version: Version,
-    /// A hash of the normalized form, so that a lookup need not parse every version each time. `None` if it cannot be parsed.
+    /// A hash of the normalized form, so that a lookup need not parse every version each time.
+    /// `None` if it cannot be parsed.
     normalized: OnceLock<Option<u64>>,
 }
 
 #[derive(Debug)]
 struct Retired {
     fingerprint: String,
-    /// Whether the topic has a record that says so.
+    /// Whether the retirement is recorded in the topic.
     is_recorded: bool,
 }
 
-/// What a request comes to. The records count all together or not at all.
+/// Outcome of a write request. Its records are committed atomically.
 #[derive(Debug, PartialEq)]
 pub(crate) struct Decision<T> {
     pub(crate) records: Vec<Record>,
@@ -85,7 +86,7 @@ impl State {
         others.into_iter().chain([key.encode()]).map(|key| Record { key, value: None })
     }
 
-    /// Records for the ids and versions that another registry has removed, before compaction removes the last trace of that.
+    /// Returns records that preserve another registry's id and version removals across compaction.
     pub(crate) fn unrecorded_removals(&self) -> Vec<Record> {
         let ids = self.retired.iter().filter(|(_, retired)| !retired.is_recorded);
         let ids = ids.map(|(id, retired)| Record::retired_id(*id, &retired.fingerprint));

@@ -1,6 +1,6 @@
-//! Subjects, versions and ids by their names.
+//! Queries for subjects, versions and ids.
 //!
-//! Versions by what their schemas say, and whether a schema may follow them.
+//! Version lookup by schema, and compatibility checks.
 
 use std::str::FromStr;
 
@@ -10,7 +10,7 @@ use super::{Definition, Entry, State, Version};
 use crate::error::Refusal;
 use crate::format::{Level, Parsed};
 
-/// Which versions a question is about.
+/// Filter on the deletion state of versions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Shown {
     Live,
@@ -24,7 +24,7 @@ impl Shown {
     }
 }
 
-/// A version as a request names it.
+/// A version specifier in a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Selector {
     Latest,
@@ -50,7 +50,7 @@ pub(crate) struct Candidate {
     pub(crate) subject: String,
     pub(crate) definition: Definition,
     pub(crate) normalize: bool,
-    /// What an import asks for.
+    /// The id requested by an import.
     pub(crate) id: Option<i32>,
     pub(crate) version: Option<i32>,
 }
@@ -87,7 +87,8 @@ impl State {
         subjects.flat_map(|subject| self.versions(subject, Shown::All))
     }
 
-    /// The subjects that begin with `prefix` and have such versions, in order. A subject is deleted when all its versions are.
+    /// The subjects that begin with `prefix` and have such versions, in order. A subject is deleted
+    /// when all its versions are.
     pub(crate) fn subjects<'a>(
         &'a self,
         prefix: &'a str,
@@ -121,7 +122,7 @@ impl State {
         found.filter(|version| shown.has(version)).ok_or(Refusal::NoVersion(name))
     }
 
-    /// The versions that have an id, soft deleted ones too: data that was written with them is still there.
+    /// Returns the versions with this id, including soft-deleted ones, whose data may still exist.
     pub(crate) fn uses(&self, id: i32) -> impl Iterator<Item = &Version> {
         let places = self.uses.get(&id).into_iter().flatten();
         places.filter_map(|(subject, version)| self.entry(subject, *version))
@@ -132,7 +133,6 @@ impl State {
         definition.ok_or_else(|| Refusal::NoId(id.to_string()))
     }
 
-    /// The versions that refer to one.
     pub(crate) fn referrers(&self, to: &Version) -> impl Iterator<Item = &Version> {
         let places = self.referrers.get(&(to.subject.clone(), to.version)).into_iter().flatten();
         places.filter_map(|(subject, version)| self.entry(subject, *version))
@@ -168,7 +168,8 @@ impl State {
         entries.filter(move |entry| self.is_same(entry, wanted, hash)).map(|entry| &entry.version)
     }
 
-    /// Another registry may have stored the same schema as another text, so texts that differ are parsed.
+    /// Another registry may have stored the same schema as another text, so texts that differ are
+    /// parsed.
     fn is_same(&self, entry: &Entry, wanted: &Prepared, hash: u64) -> bool {
         let stored = &*entry.version.definition;
         let equals = |other: &Definition| {
@@ -191,7 +192,8 @@ impl State {
         found.ok_or(Refusal::NoSchema)
     }
 
-    /// Why a schema may not follow one version, or those that the subject's level names; empty when it may.
+    /// Returns a schema's incompatibilities with one version, or with those that the subject's
+    /// level covers.
     pub(crate) fn test(
         &self,
         candidate: &Candidate,
@@ -212,7 +214,7 @@ impl State {
         }
     }
 
-    /// What the newest version that objects to a schema says.
+    /// Returns the incompatibilities with the newest incompatible version.
     pub(super) fn objections(&self, subject: &str, new: &Parsed) -> Vec<String> {
         let level = self.level(subject);
         let earlier = self.versions(subject, Shown::Live).rev().take(level.reach());

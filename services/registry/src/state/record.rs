@@ -1,6 +1,7 @@
 //! The records of `_schemas`.
 //!
-//! Compaction compares keys byte by byte, so they are written exactly as Confluent's registry writes them.
+//! Compaction compares keys byte by byte, so they are written exactly as Confluent's registry
+//! writes them.
 
 use std::fmt::Write;
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use serde_json::{Map, Value, json};
 
 use super::{Config, Definition, Mode};
 
-/// What a record is about. A subject that is `None` stands for the whole registry.
+/// A record key. A `None` subject means the whole registry.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(tag = "keytype", rename_all = "SCREAMING_SNAKE_CASE")]
 pub(crate) enum Key {
@@ -31,7 +32,7 @@ pub(crate) enum Key {
     ClearSubject {
         subject: Option<String>,
     },
-    /// Ours alone: it keeps an id taken when compaction has removed the last record of its schema.
+    /// Vltava extension that reserves an id after compaction removes its last schema record.
     RetiredId {
         id: i32,
     },
@@ -46,7 +47,7 @@ impl Key {
         let mut text = String::new();
         for character in key.to_string().chars() {
             match character.encode_utf16(&mut [0; 2]) {
-                // Java's JSON library escapes what does not fit into one of its characters.
+                // Java's JSON library escapes surrogate pairs.
                 [high, low] => _ = write!(text, "\\u{high:04X}\\u{low:04X}"),
                 _ => text.push(character),
             }
@@ -55,7 +56,6 @@ impl Key {
     }
 }
 
-/// One version of a subject.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub(crate) struct Version {
     pub(crate) subject: String,
@@ -64,7 +64,7 @@ pub(crate) struct Version {
     #[serde(flatten, serialize_with = "shared")]
     pub(crate) definition: Arc<Definition>,
     pub(crate) deleted: bool,
-    /// What another registry has written beyond that; it is written again with a soft delete.
+    /// Unknown fields from other registries, preserved on soft delete.
     #[serde(flatten)]
     pub(super) others: Map<String, Value>,
 }
@@ -84,7 +84,7 @@ pub(super) struct SchemaValue {
     pub(super) others: Map<String, Value>,
 }
 
-/// What is still read of a schema's record that cannot be read as a whole.
+/// Fallback for a schema record that cannot be fully parsed.
 #[derive(Deserialize)]
 pub(super) struct IdValue {
     pub(super) id: i32,
@@ -106,7 +106,6 @@ pub(super) struct RetiredIdValue {
     pub(super) fingerprint: String,
 }
 
-/// A record as it is in the topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Record {
     pub(crate) key: Bytes,

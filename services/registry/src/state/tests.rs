@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::error::Refusal;
 
-/// A state and the topic that it was made of.
+/// A state and the records it was built from.
 #[derive(Default)]
 struct Topic {
     state: State,
@@ -31,7 +31,7 @@ impl Topic {
         self.append(vec![Record { key: key.into(), value: value.map(Into::into) }]);
     }
 
-    /// Carries a decision out; an error is its code.
+    /// Applies a decision, or returns its error code.
     fn run<T>(
         &mut self,
         decide: impl FnOnce(&State) -> Result<Decision<T>, Refusal>,
@@ -41,7 +41,7 @@ impl Topic {
         Ok(decision.answer)
     }
 
-    /// The id and the version.
+    /// Returns the id and version.
     fn register(&mut self, candidate: Candidate) -> Result<(i32, i32), u16> {
         self.run(|state| state.register(&candidate)).map(|new| (new.id, new.version))
     }
@@ -55,7 +55,7 @@ impl Topic {
         self.run(|state| state.set_config(subject, config))
     }
 
-    /// What an instance has that starts when compaction has removed all that it may.
+    /// Rebuilds the state from a fully compacted topic.
     fn compacted(&self) -> Topic {
         let last: HashMap<_, _> =
             self.records.iter().zip(0..).map(|(r, at)| (&r.key, at)).collect();
@@ -68,7 +68,7 @@ impl Topic {
 }
 
 #[test]
-fn records_have_the_known_bytes() {
+fn records_match_known_encoding() {
     let mut topic = Topic::default();
     topic.register(avro("a", json!("int"))).unwrap();
     topic.set_level(None, Level::Full).unwrap();
@@ -98,7 +98,7 @@ fn a_schema_has_one_id_in_all_subjects_and_spellings() {
 }
 
 #[test]
-fn normalizing_finds_a_version_that_was_stored_without() {
+fn normalized_lookup_finds_unnormalized_version() {
     let mut topic = Topic::default();
     topic.register(avro("a", json!({ "type": "int", "z": 1, "y": 2 }))).unwrap();
     let mut sorted = avro("a", json!({ "type": "int", "y": 2, "z": 1 }));
@@ -108,7 +108,7 @@ fn normalizing_finds_a_version_that_was_stored_without() {
 }
 
 #[test]
-fn each_level_asks_its_versions_in_its_direction() {
+fn each_level_checks_its_versions_and_direction() {
     use Level::*;
     // The earlier versions are ["int", "string"] and ["int", "null"].
     for (new, admitted_by) in [
@@ -148,7 +148,7 @@ fn a_soft_delete_keeps_the_id_and_comes_before_a_permanent_one() {
 }
 
 #[test]
-fn what_is_referred_to_stays() {
+fn referenced_versions_cannot_be_deleted() {
     let mut topic = Topic::default();
     let references = json!([{ "name": "E", "subject": "e", "version": -1 }]);
     let user = candidate("a", json!({ "schema": r#"["null","E"]"#, "references": references }));
@@ -165,7 +165,7 @@ fn what_is_referred_to_stays() {
 }
 
 #[test]
-fn modes_say_who_may_write_and_who_names_ids() {
+fn modes_control_writes_and_id_assignment() {
     let mut topic = Topic::default();
     let import =
         |schema, id, version| Candidate { id: Some(id), version, ..avro("b", json!(schema)) };
@@ -190,7 +190,7 @@ fn modes_say_who_may_write_and_who_names_ids() {
 }
 
 #[test]
-fn the_topic_of_another_registry_is_taken_over() {
+fn adopts_topic_of_another_registry() {
     let mut topic = Topic::default();
     topic.raw(r#"{"keytype":"NOOP","magic":0}"#, None);
     topic.raw(r#"{"keytype":"CONTEXT","tenant":"default","context":".x","magic":0}"#, Some("{}"));
@@ -216,7 +216,7 @@ fn the_topic_of_another_registry_is_taken_over() {
 }
 
 #[test]
-fn a_record_that_is_passed_over_keeps_its_id() {
+fn skipped_record_reserves_its_id() {
     let mut topic = Topic::default();
     let key = Key::Schema { subject: "a".to_owned(), version: 1 }.encode();
     let value = Some(r#"{"id":9,"schema":null}"#.into());
@@ -249,7 +249,7 @@ fn an_id_does_not_change_its_meaning_through_a_reference() {
 }
 
 #[test]
-fn versions_that_another_registry_has_cleared_do_not_come_back() {
+fn versions_cleared_by_another_registry_stay_removed() {
     let mut topic = Topic::default();
     topic.register(avro("a", json!("int"))).unwrap();
     topic.register(avro("a", json!("long"))).unwrap();
@@ -264,7 +264,7 @@ fn versions_that_another_registry_has_cleared_do_not_come_back() {
 }
 
 #[test]
-fn no_id_gets_a_second_schema_and_compaction_changes_nothing() {
+fn ids_are_never_reused_and_compaction_preserves_state() {
     let everything = |topic: &Topic| topic.state.within(None).cloned().collect::<Vec<_>>();
     for seed in 0..100 {
         let mut random = fastrand::Rng::with_seed(seed);

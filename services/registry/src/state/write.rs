@@ -1,10 +1,11 @@
 //! Requests that modify the registry.
 //!
-//! A new version of a subject.
+//! Registration of schema versions.
 //!
-//! Soft deletes, which hide versions and keep their ids readable, and permanent ones, which come after them.
+//! Soft and permanent deletes. A soft delete comes first, and hides versions but keeps their ids
+//! readable.
 //!
-//! Configs and modes: of the whole registry (the subject `None`), and of subjects, whose own ones win.
+//! Global configs and modes (subject `None`), and per-subject overrides.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,7 +18,7 @@ use super::{Candidate, Decision, Definition, Key, Record, Selector, Shown, State
 use crate::error::Refusal;
 use crate::format::Level;
 
-/// The longest record of a schema. With its key it fits into the megabyte that brokers take by default.
+/// Maximum size of a schema record. With its key, it fits the brokers' default 1 MB limit.
 const MAX_RECORD_BYTES: usize = 1_000_000;
 
 impl Version {
@@ -33,7 +34,7 @@ pub(crate) struct Config {
     pub(crate) normalize: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) compatibility_level: Option<Level>,
-    /// What another registry has stored beyond that. It is kept and shown, and has no effect.
+    /// Unknown fields from other registries. They are preserved and returned, but have no effect.
     #[serde(flatten)]
     pub(crate) others: Map<String, Value>,
 }
@@ -46,7 +47,7 @@ impl Config {
         self
     }
 
-    /// The same, with what it leaves open taken from `other`.
+    /// Fills unset fields from `other`.
     fn or(mut self, other: Option<&Config>) -> Config {
         let Some(other) = other else { return self };
         self.normalize = self.normalize.or(other.normalize);
@@ -64,11 +65,11 @@ pub(crate) enum Mode {
     #[default]
     Readwrite,
     Readonly,
-    /// Of the whole registry, it wins over the modes of subjects.
+    /// When set globally, overrides the modes of subjects.
     ReadonlyOverride,
-    /// Clients name ids and versions.
+    /// Clients choose ids and versions.
     Import,
-    /// Only in records of another registry, which sent writes elsewhere. It takes none here.
+    /// Set only by other registries, which forward writes. Writes are rejected here.
     Forward,
 }
 
@@ -77,7 +78,7 @@ fn owned(subject: Option<&str>) -> Option<String> {
 }
 
 impl State {
-    /// The version that makes a registration needless, in any mode.
+    /// Returns the version under which the schema is already registered, in any mode.
     pub(crate) fn registered(&self, candidate: &Candidate) -> Result<&Version, Refusal> {
         self.existing(candidate, &self.prepare(candidate)?).ok_or(Refusal::NoSchema)
     }
@@ -125,7 +126,7 @@ impl State {
             )));
         }
         let mut records = vec![record];
-        // A schema that comes back takes the place of its soft deleted versions.
+        // A re-registered schema replaces its soft-deleted versions.
         for old in self.versions(subject, Shown::Deleted) {
             if old.id == id && old.version < version && self.referrers(old).next().is_none() {
                 records.extend(self.tombstones(&old.key()));
@@ -134,7 +135,7 @@ impl State {
         Ok(Decision { records, answer: new })
     }
 
-    /// The id and the version of a schema that passes all checks.
+    /// Validates a schema and assigns its id and version.
     fn admit(&self, candidate: &Candidate, prepared: &Prepared) -> Result<(i32, i32), Refusal> {
         let subject = &candidate.subject;
         if let Some(flaw) = prepared.parsed.flaw() {
@@ -156,7 +157,7 @@ impl State {
         if !details.is_empty() {
             return Err(Refusal::Incompatible { subject: subject.clone(), details });
         }
-        // In the topic of another registry an id may stand for two schemas, of which only one is returned.
+        // Another registry may have given one id to two schemas, of which only one is served.
         let mut known = self.ids.get(&prepared.definition).into_iter().flatten().copied();
         let id = known
             .find(|id| self.by_id(*id) == Ok(&prepared.definition))
@@ -165,7 +166,7 @@ impl State {
         Ok((id, version))
     }
 
-    /// An import is not checked for compatibility, but changes the meaning of no id and of no version.
+    /// Imports skip compatibility checks, but must not redefine an id or version.
     fn admit_import(
         &self,
         candidate: &Candidate,
@@ -205,7 +206,6 @@ impl State {
         (last..i32::MAX).map(|before| before + 1).find(is_free).ok_or_else(used_up)
     }
 
-    /// The answer is the number of the version.
     pub(crate) fn delete_version(
         &self,
         subject: &str,
@@ -235,7 +235,7 @@ impl State {
         Ok(Decision { records, answer })
     }
 
-    /// The answer is the numbers of the versions.
+    /// Deletes a subject and returns its version numbers.
     pub(crate) fn delete_subject(
         &self,
         subject: &str,
@@ -260,7 +260,8 @@ impl State {
         Ok(Decision { records, answer: versions.iter().map(|version| version.version).collect() })
     }
 
-    /// Removes versions of one subject, which are in order. Soft deleted referrers count too: their ids are still read.
+    /// Removes sorted versions of one subject. Soft-deleted referrers also block this, as their ids
+    /// remain readable.
     fn erase(&self, versions: &[&Version]) -> Result<Vec<Record>, Refusal> {
         let stays = |other: &Version| {
             let found = versions.binary_search_by_key(&other.version, |version| version.version);
@@ -289,7 +290,7 @@ impl State {
         Err(Refusal::Referenced { subject: version.subject.clone(), version: version.version, ids })
     }
 
-    /// The config that counts.
+    /// Returns the effective config.
     pub(crate) fn config(&self, subject: Option<&str>) -> Config {
         let default = Config { compatibility_level: Some(self.default_level), ..Config::default() };
         let own = self.configs.get(&owned(subject)).cloned().unwrap_or_default();
@@ -308,7 +309,7 @@ impl State {
         self.config(Some(subject)).normalize == Some(true)
     }
 
-    /// Sets what `change` names, and keeps the rest.
+    /// Merges `change` into the config.
     pub(crate) fn set_config(
         &self,
         subject: Option<&str>,
@@ -319,7 +320,7 @@ impl State {
         Ok(Decision { records: vec![Record::config(subject, &config)], answer: () })
     }
 
-    /// The answer is the config that counted before.
+    /// Deletes a config and returns the previously effective one.
     pub(crate) fn delete_config(&self, subject: Option<&str>) -> Result<Decision<Config>, Refusal> {
         self.check_mode(subject)?;
         if let Some(subject) = subject {
@@ -329,7 +330,7 @@ impl State {
         Ok(Decision { records, answer: self.config(subject) })
     }
 
-    /// The mode that counts.
+    /// Returns the effective mode.
     pub(crate) fn mode(&self, subject: Option<&str>) -> Mode {
         match self.modes.get(&None).copied().unwrap_or_default() {
             Mode::ReadonlyOverride => Mode::ReadonlyOverride,
@@ -356,7 +357,7 @@ impl State {
         Ok(Decision { records: vec![Record::mode(subject, mode)], answer: () })
     }
 
-    /// The answer is the mode that was set.
+    /// Deletes a mode and returns it.
     pub(crate) fn delete_mode(&self, subject: Option<&str>) -> Result<Decision<Mode>, Refusal> {
         let answer = match subject {
             Some(name) => self.own_mode(name).map_err(|_| Refusal::NoSubject(name.to_owned()))?,

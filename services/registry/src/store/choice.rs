@@ -1,25 +1,25 @@
-//! What the members of the group send each other, and who is elected by it.
+//! Group protocol messages and leader selection.
 
 use serde::{Deserialize, Serialize};
 
-/// What each member says when it joins.
+/// Metadata that a member sends when joining.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Introduction {
     pub(super) url: Option<String>,
-    /// Registries with different topics may have left the group's name as it was. Each gets a leader.
+    /// Registries with different topics may share the default group id. Each topic gets a leader.
     pub(super) topic: String,
     /// The last generation in which it led.
     pub(super) led_in: Option<i32>,
 }
 
-/// What each member receives.
+/// The assignment sent to each member.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Elected {
     pub(super) member_id: String,
     pub(super) url: Option<String>,
 }
 
-/// Whoever led last goes on, if others can reach it.
+/// Elects a leader, preferring the previous one if it is reachable.
 pub(super) fn elect(members: &[(&str, Introduction)], topic: &str) -> Option<Elected> {
     let candidates = members.iter().filter(|(_, said)| said.topic == topic);
     let (id, said) = candidates.max_by_key(|(id, said)| (said.url.is_some(), said.led_in, *id))?;
@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_topic_is_led_by_the_reachable_member_that_led_last() {
+    fn elects_most_recent_reachable_leader_per_topic() {
         let member = |id, topic: &str, reachable: bool, led_in| {
             let url = reachable.then(|| format!("http://{id}"));
             (id, Introduction { url, topic: topic.to_owned(), led_in })

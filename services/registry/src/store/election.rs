@@ -1,6 +1,7 @@
-//! The instances are members of one Kafka group, which names the one that writes.
+//! Leader election through a Kafka group.
 //!
-//! The election only keeps instances from shutting each other out in turn. That no two write at once is the writer's business.
+//! The election only stops instances from repeatedly fencing each other. The writer guarantees
+//! mutual exclusion.
 
 use std::sync::Arc;
 
@@ -17,20 +18,19 @@ use tokio::sync::watch;
 use super::choice::{Elected, Introduction, elect};
 use crate::RegistryConfig;
 
-/// The shortest session that brokers allow by default: after a leader was killed, changes wait for so long.
+/// The brokers' default minimum. Writes block for this long after a leader crash.
 const SESSION_TIMEOUT_MS: u32 = 6_000;
 const HEARTBEAT_INTERVAL_MS: u32 = 500;
-/// Confluent's instances have the same type and another protocol, so the coordinator lets only one kind into the group.
+/// Confluent uses the same type with a different protocol, so the coordinator rejects mixed groups.
 const PROTOCOL_TYPE: &str = "sr";
 const PROTOCOL: &str = "vltava-v1";
 
-/// Who writes, as far as this instance knows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Leader {
     This,
-    /// With its URL, if it has one.
+    /// Another instance, with its URL if advertised.
     Other(Option<String>),
-    /// With the reason.
+    /// No known leader, with the reason.
     Unknown(String),
 }
 
@@ -48,13 +48,13 @@ struct Participant {
     record: Mutex<Record>,
 }
 
-/// This instance's past.
+/// This instance's election history.
 #[derive(Debug, Default)]
 struct Record {
     led_in: Option<i32>,
-    /// How often it has begun to lead.
+    /// Number of times this instance has become leader.
     term: u64,
-    /// The group has refused it, and it has not asked again.
+    /// Whether the join was rejected and has not been retried.
     is_refused: bool,
 }
 
@@ -83,26 +83,27 @@ impl Election {
         self.participant.leader.borrow().clone()
     }
 
-    /// Returns when the group has named somebody else than `old`.
+    /// Waits until a leader other than `old` is elected.
     pub(crate) async fn replaced(&self, old: &Leader) {
         let is_new = |now: &Leader| now != old && !matches!(now, Leader::Unknown(_));
         // The sender lives as long as `self`.
         let _ = self.participant.leader.subscribe().wait_for(is_new).await;
     }
 
-    /// Names an unbroken time as the leader; `None` when this instance does not lead, or has been paused for too long to know.
+    /// Returns the current leadership term, or `None` if this instance is not the leader or was
+    /// paused too long to be sure.
     pub(super) fn term(&self) -> Option<u64> {
         let leads = self.leader() == Leader::This && self.member.is_current();
         leads.then(|| self.participant.record.lock().term)
     }
 
-    /// Somebody else has written: this instance does not lead until the group says so again.
+    /// Steps down after being fenced, until the group elects this instance again.
     pub(super) fn doubt(&self) {
         self.participant.set_leader(Leader::Unknown("another instance has written".to_owned()));
         self.member.rejoin();
     }
 
-    /// Asks the group again if it has refused this instance.
+    /// Retries a rejected join.
     pub(super) fn try_again(&self) {
         if std::mem::take(&mut self.participant.record.lock().is_refused) {
             self.member.rejoin();
@@ -157,7 +158,7 @@ impl GroupProtocol for Participant {
         Box::pin(std::future::ready(Ok(assignments.collect())))
     }
 
-    /// The leader goes on while the group decides, which mostly confirms it.
+    /// The leader continues during a rebalance, which usually re-elects it.
     fn revoke(&self) -> BoxFuture<'_, ()> {
         Box::pin(std::future::ready(()))
     }

@@ -1,4 +1,4 @@
-//! The state that the topic's records make, and questions to it.
+//! Access to the state materialized from the topic.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,11 +15,11 @@ use super::tail::Tail;
 use crate::error::Refusal;
 use crate::state::State;
 
-/// How often somebody who waits has the position looked at. A poll does not return for a transaction's marker alone.
+/// Interval at which waiters wake the reader. A transaction marker alone does not end a poll.
 const WAKE_INTERVAL: Duration = Duration::from_millis(2);
-/// Longest wait for the end of the topic at the start without any progress. A transaction that was left open ends sooner.
+/// Timeout without progress during the initial read. Longer than the transaction timeout.
 const STALL: Duration = Duration::from_secs(60);
-/// Longest wait for the end of the topic before a question is answered.
+/// Timeout for catching up before a query.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
@@ -31,7 +31,7 @@ pub(crate) struct Log {
     /// The offset of the next record.
     progress: watch::Receiver<i64>,
     wake: Arc<Notify>,
-    /// The topic is not read any more.
+    /// Cancelled when the reader stops.
     ended: CancellationToken,
 }
 
@@ -93,7 +93,7 @@ impl Log {
         )))
     }
 
-    /// As [`Log::check`], after asking the brokers: the reader may not have noticed yet that the topic is another one.
+    /// Like [`Log::check`], but queries the brokers in case the topic was just recreated.
     pub(super) async fn check_topic(&self) -> Result<(), Refusal> {
         let topic = &self.partition.topic;
         let found = super::topic::find(&self.client.admin(), topic).await;
@@ -104,7 +104,7 @@ impl Log {
         self.check()
     }
 
-    /// Waits until the state has all that the topic has now.
+    /// Waits until the state reaches the topic's current end offset.
     pub(super) async fn catch_up(&self, patience: Duration) -> Result<(), Refusal> {
         let topic = &self.partition.topic;
         let reach_end = async {
@@ -134,7 +134,7 @@ impl Log {
         })
     }
 
-    /// Asks the state as it is, on a thread that may parse schemas for a while.
+    /// Queries the current state on a blocking thread, as parsing schemas can be slow.
     pub(crate) async fn ask<T: Send + 'static>(
         &self,
         question: impl FnOnce(&State) -> Result<T, Refusal> + Send + 'static,
@@ -144,13 +144,13 @@ impl Log {
         answer.map_err(|error| Refusal::Http(500, error.to_string()))?
     }
 
-    /// Asks the state as it is, about something that takes no time.
+    /// Runs a cheap query on the current state.
     pub(crate) async fn peek<T>(&self, question: impl FnOnce(&State) -> T) -> T {
         question(&*self.state.read().await)
     }
 
-    /// Asks the state when it has every change that any instance has answered. While the brokers are away, what is known is still
-    /// returned, but nothing is said to be missing.
+    /// Queries the state after catching up with all acknowledged writes. While the brokers are
+    /// unavailable, returns known data but never "not found".
     pub(crate) async fn read<T: Send + 'static>(
         &self,
         question: impl FnOnce(&State) -> Result<T, Refusal> + Send + 'static,
@@ -159,7 +159,8 @@ impl Log {
         self.ask(question).await.map_err(|refusal| current.err().unwrap_or(refusal))
     }
 
-    /// As [`Log::read`], for an answer that old knowledge would make wrong: it fails while the brokers are away.
+    /// Like [`Log::read`], but fails instead of using stale state while the brokers are
+    /// unavailable.
     pub(crate) async fn read_current<T: Send + 'static>(
         &self,
         question: impl FnOnce(&State) -> Result<T, Refusal> + Send + 'static,

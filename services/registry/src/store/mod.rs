@@ -1,4 +1,5 @@
-//! The state in a topic: every instance reads it (`log`), and the one that the group names (`election`) writes it (`writer`).
+//! Topic-backed storage. Every instance reads the topic (`log`), and the leader (`election`) writes
+//! it (`writer`).
 
 mod choice;
 mod election;
@@ -21,18 +22,16 @@ pub(crate) use election::Leader;
 use log::Log;
 use writer::Writer;
 
-/// Pause before something that failed is tried again.
 const BACK_OFF: Duration = Duration::from_millis(500);
-/// How long a change may wait for those before it.
+/// Timeout for acquiring the writer.
 const TURN_TIMEOUT: Duration = Duration::from_secs(30);
-/// How long an instance that stops tries to leave the group.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
 pub(crate) struct Store {
     pub(crate) log: Log,
     pub(crate) election: Election,
-    /// One change at a time, from its decision until it is read back.
+    /// Serializes writes, from decision to read-back.
     writer: tokio::sync::Mutex<Writer>,
 }
 
@@ -52,7 +51,7 @@ impl Store {
         Ok(Arc::new(Store { log, election, writer }))
     }
 
-    /// Decides on the whole topic and appends the decision's records. It goes on if the caller does not wait.
+    /// Decides on up-to-date state and appends the records. Continues if the caller is cancelled.
     pub(crate) async fn change<T: Send + 'static>(
         self: &Arc<Self>,
         decide: impl FnOnce(&State) -> Result<Decision<T>, Refusal> + Send + 'static,
@@ -67,8 +66,8 @@ impl Store {
         changed.await.map_err(|error| Refusal::Http(500, error.to_string()))?
     }
 
-    /// Takes the topic over whenever this instance leads and has no producer, without waiting for a request: a transaction that was
-    /// left open holds up all readers until then. It never returns.
+    /// Initializes a producer as soon as this instance leads, because a dangling transaction blocks
+    /// all readers until then. Never returns.
     pub(crate) async fn lead(&self) {
         let mut failing = false;
         loop {

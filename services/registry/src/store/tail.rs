@@ -22,7 +22,7 @@ pub(super) struct Tail {
 }
 
 impl Tail {
-    /// Returns when the topic no longer has what the state was made of.
+    /// Runs until the topic loses records that the state was built from.
     pub(super) async fn run(self) {
         let topic = &self.partition.topic;
         let (mut next, mut topic_id, mut failing) = (0, None, false);
@@ -51,7 +51,7 @@ impl Tail {
                 topic_id = id;
             }
             if is_lost {
-                // Going on would give out again the ids that the lost records had.
+                // Continuing would reuse the ids of the lost records.
                 tracing::error!(%topic, "the topic was deleted or has lost records; rejecting all changes");
                 return;
             }

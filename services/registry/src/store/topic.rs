@@ -1,4 +1,4 @@
-//! Makes the topic, and refuses one in which schemas would be lost or have no order.
+//! Creates the topic, and rejects one that could lose or reorder schemas.
 
 use std::time::Duration;
 
@@ -8,11 +8,11 @@ use protocol::{ErrorCode, Uuid};
 use crate::{RegistryConfig, StartError};
 
 const DEFAULT_REPLICAS: usize = 3;
-/// A broker may not know a topic that was made just now: how often it is asked, and the pause between.
+/// Retry count and delay while a new topic's metadata propagates.
 const ATTEMPTS: usize = 300;
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// The answer is the topic's id.
+/// Creates or validates the topic and returns its id.
 pub(super) async fn ensure(admin: &Admin, config: &RegistryConfig) -> Result<Uuid, StartError> {
     let topic = config.topic.clone();
     let reason = match describe_or_create(admin, config).await {

@@ -1,7 +1,8 @@
 //! Appends the leader's decisions, each in a transaction.
 //!
-//! All instances have one transactional id. Whoever begins with it shuts out the producer before, and ends the transaction that this
-//! one left open. A producer that has failed in any way is therefore dropped: the next one learns the outcome from the topic.
+//! All instances share one transactional id. Initializing a producer fences the previous one and
+//! completes its open transaction. A producer is therefore dropped after any failure, and the next
+//! one reads the outcome from the topic.
 
 use std::time::Duration;
 
@@ -14,17 +15,17 @@ use super::{Election, Log};
 use crate::error::Refusal;
 use crate::state::{Decision, Record, State};
 
-/// Longest wait for each step of a change.
+/// Timeout for each step of a write.
 const TIMEOUT_MS: u32 = 20_000;
 const TIMEOUT: Duration = Duration::from_millis(TIMEOUT_MS as u64);
-/// A reader that takes longer may be held up by a transaction that an earlier leader left open, which a new producer ends.
+/// A slower read may be blocked by a previous leader's open transaction, which a new producer ends.
 const HELD_UP: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub(super) struct Writer {
     client: Client,
     topic: String,
-    /// A producer all of whose transactions are known to have ended, and the term in which it began.
+    /// A producer with no unresolved transactions, and the term in which it was initialized.
     producer: Option<(TransactionalProducer, u64)>,
 }
 
@@ -47,7 +48,7 @@ impl Writer {
         let term = election.term();
         let term =
             term.ok_or_else(|| Refusal::NoLeader("this instance is not the leader".to_owned()))?;
-        // The topic is read after the producer has begun: from then on nobody else can add to it without shutting that out.
+        // Read the topic after initializing the producer, so that any later writer must fence it.
         let producer = match self.producer.take() {
             Some((producer, began)) if began == term && log.catch_up(HELD_UP).await.is_ok() => {
                 producer
@@ -108,7 +109,7 @@ impl Writer {
         producer.flush().await
     }
 
-    /// A failure before the commit: the change does not count.
+    /// Maps a failure before the commit, when the write has had no effect.
     fn unwritten(&self, error: TransactionError, election: &Election) -> Refusal {
         if matches!(error, TransactionError::Fenced(_)) {
             election.doubt();

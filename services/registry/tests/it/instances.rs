@@ -9,7 +9,7 @@ use crate::schemas::numbered;
 use crate::support::{Cluster, start};
 
 #[tokio::test]
-async fn a_follower_forwards_and_each_reads_at_once_what_the_other_registered() {
+async fn follower_forwards_writes_and_reads_are_consistent() {
     let cluster = Cluster::start().await;
     let (first, leader) = cluster.registry().await;
     let (_second, follower) = cluster.registry().await;
@@ -34,9 +34,9 @@ async fn a_follower_forwards_and_each_reads_at_once_what_the_other_registered() 
 }
 
 #[tokio::test]
-async fn a_paused_leader_is_replaced_and_does_not_write_over_the_new_one() {
+async fn paused_leader_is_replaced_and_fenced() {
     let cluster = Cluster::start().await;
-    // All of the old leader runs on one thread, which a task can hold.
+    // The old leader runs on a single thread, which a task can block.
     let apart =
         tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     let (old_registry, old) = apart.spawn(start(cluster.config())).await.unwrap();
@@ -63,7 +63,7 @@ async fn a_paused_leader_is_replaced_and_does_not_write_over_the_new_one() {
 }
 
 #[tokio::test]
-async fn two_instances_that_both_lead_give_no_id_twice() {
+async fn concurrent_leaders_never_reuse_an_id() {
     let cluster = Cluster::start().await;
     let mut config = cluster.config();
     config.group_id = "another group".to_owned();

@@ -13,7 +13,7 @@ use serde_json::json;
 use crate::support::{Api, start};
 
 #[tokio::test]
-async fn every_user_reads_and_write_on_a_topic_changes_its_subjects_through_a_follower() {
+async fn reads_need_login_and_forwarded_writes_need_topic_acl() {
     let cluster = ProtectedBroker::start(&[]).await;
     let security = ClientSecurity::from_properties(&cluster.client_keys("admin")).unwrap();
     let client = Client::with_security(ClientConfig::new(&cluster.broker.bootstrap()), security);
@@ -61,7 +61,7 @@ async fn every_user_reads_and_write_on_a_topic_changes_its_subjects_through_a_fo
 }
 
 #[tokio::test]
-async fn while_logins_are_optional_a_plain_client_changes_schemas_through_a_follower() {
+async fn forwards_plaintext_writes_while_authentication_is_optional() {
     let cluster = ProtectedBroker::start(&[]).await;
     let mut config = RegistryConfig::new(&cluster.broker.bootstrap());
     config.listen.set_port(0);

@@ -7,7 +7,7 @@ use crate::support::Cluster;
 const MANUAL: &str = include_str!("../../../../docs/guides/connect/schema-registry.md");
 
 #[tokio::test]
-async fn the_manuals_session_goes_as_it_says() {
+async fn documented_session_works() {
     let cluster = Cluster::start().await;
     let (_registry, api) = cluster.registry().await;
     let session = MANUAL.split("```http\n").skip(1).map(|rest| rest.split("```").next().unwrap());
@@ -22,10 +22,10 @@ async fn the_manuals_session_goes_as_it_says() {
 }
 
 #[tokio::test]
-async fn every_route_answers_as_clients_expect() {
+async fn routes_return_expected_responses() {
     let cluster = Cluster::start().await;
     let (_registry, api) = cluster.registry().await;
-    // A request, its body, and the answer or its error code.
+    // Each line has a request, its body, and the response or error code.
     for line in include_str!("routes.txt").lines().filter(|line| !line.is_empty()) {
         let [request, body, expected] = line.split('|').map(str::trim).collect::<Vec<_>>()[..]
         else {
@@ -47,7 +47,7 @@ async fn every_route_answers_as_clients_expect() {
 }
 
 #[tokio::test]
-async fn a_page_that_gives_the_registry_a_name_of_its_own_reads_nothing() {
+async fn rejects_dns_rebinding() {
     let cluster = Cluster::start().await;
     let (_registry, api) = cluster.registry().await;
     for (host, status) in [("example.com:8081", 403), ("localhost:8081", 200)] {
@@ -57,7 +57,7 @@ async fn a_page_that_gives_the_registry_a_name_of_its_own_reads_nothing() {
 }
 
 #[tokio::test]
-async fn web_pages_change_nothing_and_large_schemas_are_refused() {
+async fn rejects_browser_writes_and_oversized_schemas() {
     let cluster = Cluster::start().await;
     let (_registry, api) = cluster.registry().await;
     let request = api.http.post(format!("{}/subjects/a/versions", api.url));

@@ -13,13 +13,13 @@ impl Api {
         self.ok(&format!("GET {path}"), Value::Null).await
     }
 
-    /// Registers a schema in a subject of its own. The answer is its id.
+    /// Registers a schema under a dedicated subject and returns its id.
     pub(crate) async fn register(&self, number: u32) -> u64 {
         let request = format!("POST /subjects/s{number}/versions");
         self.ok(&request, json!({ "schema": numbered(number) })).await["id"].as_u64().unwrap()
     }
 
-    /// Tries again, as a client does when the outcome is unknown.
+    /// Retries, as a client does when the outcome is unknown.
     pub(crate) async fn register_until_answered(&self, number: u32) -> u64 {
         let request = format!("POST /subjects/s{number}/versions");
         let body = json!({ "schema": numbered(number) }).to_string();

@@ -1,4 +1,4 @@
-//! The topic: restarts, one that somebody else has made, and what befalls it.
+//! Tests for restarts, pre-existing topics and topic failures.
 
 use client::{
     Client, ClientConfig, NewTopic, Producer, ProducerConfig, ProducerRecord, TransactionConfig,
@@ -46,7 +46,7 @@ async fn a_restart_keeps_schemas_settings_and_used_ids() {
 }
 
 #[tokio::test]
-async fn a_topic_that_would_lose_or_reorder_schemas_is_refused() {
+async fn rejects_topic_that_could_lose_or_reorder_schemas() {
     let cluster = Cluster::start().await;
     for (topic, partitions, policy, reason) in [
         ("deleting", 1, "delete", "retention would delete"),
@@ -62,7 +62,7 @@ async fn a_topic_that_would_lose_or_reorder_schemas_is_refused() {
 }
 
 #[tokio::test]
-async fn an_existing_topic_is_taken_over_with_records_that_mean_nothing_here() {
+async fn adopts_existing_topic_with_unknown_records() {
     let cluster = Cluster::start().await;
     create(&cluster, "_schemas", 1, "compact").await;
     let producer = Producer::new(&client(&cluster), ProducerConfig::default());
@@ -75,11 +75,11 @@ async fn an_existing_topic_is_taken_over_with_records_that_mean_nothing_here() {
 }
 
 #[tokio::test]
-async fn a_leader_that_was_fenced_in_the_middle_of_a_write_has_written_nothing() {
+async fn leader_fenced_mid_write_commits_nothing() {
     let cluster = Cluster::start().await;
     let (_registry, api) = cluster.registry().await;
     assert_eq!(api.register(100).await, 1);
-    // As another leader does it, up to the commit.
+    // Act as another leader, stopping before the commit.
     let id = TransactionConfig::new("schema-registry-_schemas");
     let other = TransactionalProducer::new(&client(&cluster), ProducerConfig::default(), id);
     other.init_transactions().await.unwrap();
@@ -94,7 +94,7 @@ async fn a_leader_that_was_fenced_in_the_middle_of_a_write_has_written_nothing()
 }
 
 #[tokio::test]
-async fn without_brokers_known_schemas_are_returned_none_is_denied_and_changes_go_on_afterwards() {
+async fn serves_known_schemas_during_broker_outage_and_recovers() {
     let mut cluster = Cluster::start().await;
     let (_registry, api) = cluster.registry().await;
     api.register(7).await;
@@ -110,7 +110,7 @@ async fn without_brokers_known_schemas_are_returned_none_is_denied_and_changes_g
 }
 
 #[tokio::test]
-async fn a_topic_that_is_made_anew_ends_all_changes() {
+async fn rejects_writes_after_topic_is_recreated() {
     let cluster = Cluster::start().await;
     let (_registry, api) = cluster.registry().await;
     api.register(7).await;

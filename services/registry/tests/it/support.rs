@@ -1,4 +1,4 @@
-//! A broker and registries in this process, and what the tests ask of them.
+//! Test helpers for an in-process broker and registries.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -7,7 +7,6 @@ use broker_testing::TestBroker;
 use registry::{Registry, RegistryConfig, RegistryHandle};
 use serde_json::{Value, json};
 
-/// How long anything may take before a test gives up.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 pub(crate) struct Cluster {
@@ -33,7 +32,7 @@ impl Cluster {
     }
 }
 
-/// Returns when the instance knows who leads.
+/// Starts an instance and waits for a leader.
 pub(crate) async fn start(config: RegistryConfig) -> (RegistryHandle, Api) {
     let registry = Registry::start(config).await.unwrap();
     let api = Api::new(registry.addr());
@@ -52,7 +51,7 @@ impl Api {
         Api { url: format!("http://{addr}"), http: transport::http::plain().build().unwrap() }
     }
 
-    /// Sends `METHOD /path`. The answer is the status and the body, as a string if it is not JSON.
+    /// Sends `METHOD /path` and returns the status and body. A non-JSON body becomes a string.
     pub(crate) async fn send(&self, request: &str, body: String) -> (u16, Value) {
         let (method, path) = request.split_once(' ').unwrap();
         let request = self.http.request(method.parse().unwrap(), format!("{}{path}", self.url));
@@ -61,7 +60,7 @@ impl Api {
         (status, serde_json::from_str(&text).unwrap_or(text.into()))
     }
 
-    /// The body of an answer that must be a success.
+    /// Asserts success and returns the response body.
     pub(crate) async fn ok(&self, request: &str, body: Value) -> Value {
         let (status, answer) = self.send(request, body.to_string()).await;
         assert_eq!(status, 200, "{request}: {answer}");

@@ -1,4 +1,5 @@
-//! The registry beside Apicurio Registry and Flink's Avro serializers. `cargo xtask registry` installs them and runs these tests.
+//! Compatibility tests with Apicurio Registry and Flink's Avro serializers. `cargo xtask registry`
+//! installs them and runs these tests.
 
 #[path = "../it/support.rs"]
 mod support;
@@ -17,7 +18,6 @@ fn installed(variable: &str) -> String {
     std::env::var(variable).unwrap_or_else(|_| panic!("`cargo xtask registry` sets {variable}"))
 }
 
-/// What a program prints. It must succeed.
 async fn output(command: &mut Command) -> String {
     let output = command.kill_on_drop(true).output().await.unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

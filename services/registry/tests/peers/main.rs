@@ -1,4 +1,4 @@
-//! The registry beside Confluent's Python client and Apache Avro's own checker.
+//! Compatibility tests with Confluent's Python client and Apache Avro's checker.
 //!
 //! `LIBRDKAFKA_PYTHON` names a Python that has `confluent-kafka[avro,json,protobuf]` and `avro`.
 
@@ -7,7 +7,7 @@ mod support;
 
 use support::Cluster;
 
-/// Runs a script of this folder against a new registry. The answer is what it prints.
+/// Runs a script in this directory against a new registry and returns its output.
 async fn python(script: &str) -> String {
     let python = std::env::var("LIBRDKAFKA_PYTHON").expect(
         "LIBRDKAFKA_PYTHON must name a Python with confluent-kafka[avro,json,protobuf] and avro",
@@ -15,7 +15,7 @@ async fn python(script: &str) -> String {
     let cluster = Cluster::start().await;
     let (_registry, api) = cluster.registry().await;
     let mut command = tokio::process::Command::new(python);
-    // Without -B, Python writes the modules that a script imports into the clone.
+    // Without -B, Python writes bytecode caches into the repository.
     command.arg("-B");
     command.arg(format!("{}/tests/peers/{script}", env!("CARGO_MANIFEST_DIR"))).arg(&api.url);
     let output = command.env("no_proxy", "127.0.0.1").kill_on_drop(true).output().await.unwrap();
@@ -29,7 +29,7 @@ async fn confluents_serializers_and_deserializers_work_unchanged() {
 }
 
 #[tokio::test]
-async fn verdicts_are_those_of_apache_avro() {
+async fn verdicts_match_apache_avro() {
     let said = python("avro_verdicts.py").await;
     let counts: Vec<u32> = said.split_whitespace().map(|count| count.parse().unwrap()).collect();
     assert!(counts.len() == 2 && counts.iter().all(|count| *count >= 200), "yes and no: {said}");

@@ -1,4 +1,4 @@
-//! The consumer instances of v2. Each user has names of their own, so nobody finds another's instance.
+//! v2 consumer instances. Names are scoped per user, which isolates their instances.
 
 mod reader;
 mod subscription;
@@ -26,7 +26,7 @@ pub(crate) struct Name {
 
 #[derive(Debug)]
 struct Instance {
-    /// Requests take turns.
+    /// Serializes requests.
     reader: Arc<tokio::sync::Mutex<Reader>>,
     deleted: tokio_util::sync::CancellationToken,
 }
@@ -35,7 +35,7 @@ struct Instance {
 pub(crate) struct Instances {
     limits: InstanceLimits,
     all: Mutex<HashMap<Name, Instance>>,
-    /// Those that are deleted, and have not left their groups yet.
+    /// Deleted instances that are still leaving their groups.
     closing: TaskTracker,
 }
 
@@ -84,7 +84,7 @@ impl Instances {
         self.close(instance).await.map_err(|why| Code::Kafka.with(why))
     }
 
-    /// It goes on when the request that asked for it is dropped.
+    /// Closes the instance in the background, even if the request is dropped.
     fn close(&self, instance: Instance) -> JoinHandle<()> {
         instance.deleted.cancel();
         self.closing.spawn(async move { instance.reader.lock().await.unsubscribe().await })

@@ -1,7 +1,8 @@
-//! One instance's consumer, and the records that it has polled and its client has not been sent.
+//! An instance's consumer and its polled but unsent records.
 //!
-//! The consumer commits nothing by itself, and is polled only while no record is unsent: partitions move only within a poll, so
-//! unsent records always belong to the assignment. A request may be dropped at any await.
+//! The consumer never auto-commits, and is polled only when there are no unsent records. Partitions
+//! move only during a poll, so unsent records always belong to the assignment. A request may be
+//! cancelled at any await.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -15,7 +16,8 @@ use crate::embedded::Format;
 use crate::error::Refusal;
 use crate::settings::ConsumerDefaults;
 
-/// Unsent records that are older are fetched again, so that a slow client's consumer takes part in rebalances.
+/// Unsent records that are older are fetched again, so that a slow client's consumer takes part in
+/// rebalances.
 const UNSENT_LIFETIME: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
@@ -27,7 +29,7 @@ pub(crate) struct Reader {
     pub(super) client: Client,
     pub(super) interest: Interest,
     unsent: VecDeque<ConsumerRecord>,
-    /// The next poll gives partitions up.
+    /// Whether the next poll revokes partitions.
     is_revoked: bool,
     polled: Instant,
     committed: Instant,
@@ -70,7 +72,7 @@ impl Reader {
         &self.unsent
     }
 
-    /// The first so many unsent records are written to the client's connection.
+    /// Marks the first `count` unsent records as written to the client.
     pub(crate) fn note_sent(&mut self, count: usize) {
         self.unsent.drain(..count.min(self.unsent.len()));
         self.note_use();
@@ -105,8 +107,8 @@ impl Reader {
         }
     }
 
-    /// A partition is left out if the consumer has begun it again, because its topic was made anew or its log was cut: there the
-    /// offset of an unsent record would pass over other records.
+    /// Omits partitions that were reset by topic recreation or log truncation, where an unsent
+    /// record's offset would skip other records.
     fn first_unsent(&self) -> BTreeMap<TopicPartition, i64> {
         let mut firsts = BTreeMap::new();
         for record in &self.unsent {
@@ -116,7 +118,7 @@ impl Reader {
         firsts
     }
 
-    /// Moves the consumer back to the unsent records, and forgets them.
+    /// Seeks back to the unsent records and discards them.
     pub(super) fn rewind(&mut self) {
         for (partition, offset) in self.first_unsent() {
             // A partition that is not assigned has no position to move.
@@ -131,7 +133,8 @@ impl Reader {
         Ok(())
     }
 
-    /// Commits, for each assigned partition, the offset of the next record that the client will be sent.
+    /// Commits, for each assigned partition, the offset of the next record that the client will be
+    /// sent.
     pub(crate) async fn commit(&self) -> Result<(), CommitError> {
         let unsent = self.first_unsent();
         let positions = self.consumer.assignment().into_iter().filter_map(|partition| {
@@ -141,7 +144,7 @@ impl Reader {
         self.consumer.commit(&positions.collect::<Vec<_>>()).await
     }
 
-    /// After a failure records are read again, unless a later commit makes up for it.
+    /// If the commit fails, records are redelivered unless a later commit succeeds.
     pub(super) async fn commit_if_automatic(&mut self) {
         self.committed = Instant::now();
         if self.settings.commits_itself

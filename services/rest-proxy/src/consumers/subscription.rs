@@ -1,4 +1,4 @@
-//! What an instance reads: topics, the topics of a pattern, or partitions that its client names.
+//! An instance's subscription: topics, a pattern or manually assigned partitions.
 
 use std::time::Duration;
 
@@ -79,7 +79,7 @@ impl Reader {
         Ok(())
     }
 
-    /// Leaves the group, or gives the assignments up.
+    /// Leaves the group or clears the manual assignment.
     pub(crate) async fn unsubscribe(&mut self) {
         self.commit_if_automatic().await;
         self.interest = Interest::None;

@@ -1,4 +1,4 @@
-//! From a record to its JSON in an answer of v2.
+//! Converts records to v2 response JSON.
 
 use std::io::Write as _;
 
@@ -14,7 +14,7 @@ use super::Format;
 use crate::error::{Code, Refusal};
 use crate::schemas::Schemas;
 
-/// After an error, `out` may end in a part of the record.
+/// On error, `out` may end with a partial record.
 pub(crate) async fn put_record(
     format: Format,
     schemas: &Schemas,

@@ -1,4 +1,4 @@
-//! From the JSON of a request to the bytes of keys and values.
+//! Encodes request JSON into key and value bytes.
 
 use std::borrow::Cow;
 
@@ -15,16 +15,17 @@ use crate::http::{Call, take_room};
 use crate::json_text::{compact, with_least_escapes};
 use crate::schemas::Schema;
 
-/// JSON with a schema is parsed to a tree. It may be so many times as long as a record.
+/// Maximum JSON size as a multiple of the record size, since JSON with a schema is parsed into a
+/// tree.
 const JSON_PER_BYTE: usize = 4;
 
 /// Encodes the keys and values of one body.
 pub(crate) struct Encoder<'c, 'a> {
     call: &'c Call,
     body: &'a Bytes,
-    /// Bytes that schemas may still produce: their defaults can make much of little.
+    /// Remaining output budget in bytes. Schema defaults can greatly expand the input.
     left: usize,
-    /// For what results are longer than their JSON.
+    /// Memory reserved for output that is larger than its JSON.
     room: Option<OwnedSemaphorePermit>,
     turn: Turn,
 }
@@ -35,7 +36,7 @@ impl<'c, 'a> Encoder<'c, 'a> {
         Encoder { call, body, left, room: None, turn: Turn::new() }
     }
 
-    /// `data` is a part of the body. JSON without blanks is not copied.
+    /// `data` is a slice of the body. JSON without whitespace is not copied.
     pub(crate) async fn encode(
         &mut self,
         format: Format,
@@ -90,7 +91,7 @@ fn string(data: &RawValue) -> Result<Cow<'_, str>, Refusal> {
     }
 }
 
-/// The line ends that `base64` writes are passed over.
+/// Decodes base64, ignoring the line breaks that `base64` emits.
 pub(crate) fn base64(data: &RawValue) -> Result<Bytes, Refusal> {
     let text = string(data)?;
     let decode = |text: &str| BASE64_STANDARD_NO_PAD.decode(text.trim_end_matches('='));

@@ -29,7 +29,7 @@ impl Format {
     const ALL: [Format; 6] =
         [Self::Binary, Self::Json, Self::String, Self::Avro, Self::JsonSchema, Self::Protobuf];
 
-    /// As v3 has it.
+    /// Returns the v3 name.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Binary => "BINARY",
@@ -55,7 +55,7 @@ impl Format {
         Format::named(name).filter(|format| *format != Format::String)
     }
 
-    /// The registry's name of its schemas' language, if it has schemas.
+    /// Returns the registry's schema type, if the format uses schemas.
     pub(crate) fn schema_type(self) -> Option<&'static str> {
         match self {
             Self::Avro => Some("AVRO"),

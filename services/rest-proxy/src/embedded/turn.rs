@@ -1,8 +1,8 @@
-//! Lets other requests have the thread between the records of one.
+//! Cooperative yielding between the records of a request.
 
 use std::time::{Duration, Instant};
 
-/// How long schemas are applied without a pause.
+/// Maximum processing time between yields.
 const LENGTH: Duration = Duration::from_millis(2);
 
 pub(crate) struct Turn {

@@ -1,4 +1,4 @@
-//! Which code an error of the brokers or of the registry gets.
+//! Maps broker and registry errors to error codes.
 
 use client::{ApiError, ClientError, CommitError, ConsumeError, GroupError, ProduceError};
 use connect_formats::registry::RegistryError;
@@ -6,7 +6,6 @@ use protocol::{ErrorCode, Str};
 
 use super::{Code, Refusal};
 
-/// The error of a part of a broker's response.
 pub(crate) fn check(code: i16, message: Option<&Str>) -> Result<(), Refusal> {
     let message = message.filter(|text| !text.is_empty()).map(Str::to_string);
     Ok(ErrorCode(code).ok().map_err(|code| ApiError { code, message })?)

@@ -1,4 +1,4 @@
-//! Why a request or a record fails, with Confluent's codes.
+//! Request and record errors, with Confluent-compatible codes.
 
 mod causes;
 
@@ -73,12 +73,12 @@ impl Refusal {
         self.code() == code as u16
     }
 
-    /// The same with a code that the route has for it.
+    /// Replaces the code `from` with the route-specific `to`.
     pub(crate) fn recoded(self, from: Code, to: Code) -> Refusal {
         if self.is(from) { to.with(self) } else { self }
     }
 
-    /// The same with the place that it is about.
+    /// Adds a location to the message.
     pub(crate) fn at(self, place: impl Display) -> Refusal {
         match self {
             Refusal::Api(code, message) => code.with(format!("{place}: {message}")),

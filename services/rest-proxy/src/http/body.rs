@@ -1,4 +1,4 @@
-//! The bodies of requests: limited one by one, and all together.
+//! Request bodies, with per-request and total size limits.
 
 use std::sync::Arc;
 
@@ -13,10 +13,10 @@ use tokio::sync::OwnedSemaphorePermit;
 use crate::app::App;
 use crate::error::{Code, Refusal};
 
-/// Of a request that has no records.
+/// Body limit for requests without records.
 const MAX_SMALL_BYTES: usize = 1 << 20;
 
-/// Room for so many bytes of a request, until the permit is dropped.
+/// Reserves request memory until the permit is dropped.
 pub(crate) fn take_room(app: &App, bytes: usize) -> Result<OwnedSemaphorePermit, Refusal> {
     let permit = Arc::clone(&app.room).try_acquire_many_owned(bytes.try_into().unwrap_or(u32::MAX));
     permit.map_err(|_| {
@@ -24,7 +24,7 @@ pub(crate) fn take_room(app: &App, bytes: usize) -> Result<OwnedSemaphorePermit,
     })
 }
 
-/// A whole body, with the room that it takes.
+/// A buffered body and its memory reservation.
 pub(crate) struct Received {
     pub(crate) bytes: Bytes,
     _room: OwnedSemaphorePermit,
@@ -33,7 +33,7 @@ pub(crate) struct Received {
 impl Received {
     pub(crate) async fn new(app: &App, body: Body, limit: usize) -> Result<Received, Refusal> {
         let (mut chunks, mut room) = (body.into_data_stream(), take_room(app, 0)?);
-        // Most bodies come in one piece, which is not copied.
+        // Avoid a copy in the common single-chunk case.
         let (mut first, mut joined) = (Bytes::new(), BytesMut::new());
         while let Some(chunk) = chunks.next().await {
             let chunk = chunk.map_err(|why| Code::BadRequest.with(why))?;
@@ -53,7 +53,7 @@ impl Received {
     }
 }
 
-/// An empty body is taken for `{}`.
+/// Treats an empty body as `{}`.
 pub(crate) fn parse<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, Refusal> {
     let text = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
     let text = if text.trim_ascii().is_empty() { b"{}" } else { text };

@@ -1,4 +1,4 @@
-//! A request whose caller is known.
+//! An authenticated request.
 
 use std::fmt::Display;
 use std::str::FromStr;
@@ -17,15 +17,14 @@ use crate::error::{Code, Refusal};
 use crate::sessions::Session;
 
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
-/// Of a name in a path.
 const MAX_NAME_BYTES: usize = 1_024;
 
-/// A name as one part of a URL's path.
+/// Encodes a name as a URL path segment.
 pub(crate) fn segment(name: &str) -> impl Display {
     utf8_percent_encode(name, ESCAPED)
 }
 
-/// It has no `Debug`: its headers have a password.
+/// Does not implement `Debug`, because the headers contain a password.
 pub(crate) struct Call {
     pub(crate) app: Arc<App>,
     pub(crate) user: Option<Principal>,
@@ -55,7 +54,6 @@ impl Call {
         self.session.client.admin()
     }
 
-    /// A part of the path, if the route has it.
     pub(crate) fn find(&self, key: &str) -> Option<&str> {
         self.names.iter().find_map(|(known, name)| (known == key).then_some(name))
     }
@@ -77,7 +75,7 @@ impl Call {
         Ok(pairs.find_map(|(known, value)| (known == key && !value.is_empty()).then_some(value)))
     }
 
-    /// The same as a number or a flag.
+    /// Parses a query parameter as a number or boolean.
     pub(crate) fn parsed<T: FromStr<Err: Display>>(&self, key: &str) -> Result<Option<T>, Refusal> {
         let parsed =
             self.query(key)?.map(|text| text.trim().to_ascii_lowercase().parse()).transpose();
@@ -88,7 +86,7 @@ impl Call {
         self.request.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
     }
 
-    /// What the URLs in answers begin with.
+    /// Returns the base URL for links in responses.
     pub(crate) fn base_url(&self) -> String {
         self.app.url.clone().unwrap_or_else(|| {
             let is_https = self.app.sessions.security.has_tls() && !is_plain(&self.request);

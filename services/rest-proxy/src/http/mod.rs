@@ -1,4 +1,4 @@
-//! What all routes share: the checks before them, answers and errors, probes and metrics.
+//! Shared HTTP layer: middleware, responses, errors, probes and metrics.
 
 mod body;
 mod call;
@@ -23,7 +23,7 @@ pub(crate) use self::scalars::{AtMost, Lenient, Time};
 use crate::app::App;
 use crate::error::{Code, Refusal};
 
-/// Until an answer begins. Each wait inside has a shorter limit, but a request may have many.
+/// Overall timeout until the response starts. A request may include many shorter waits.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(180);
 
 pub(crate) type Answer = Result<Response, Refusal>;
@@ -38,11 +38,11 @@ pub(crate) fn router(app: &Arc<App>, apis: impl Iterator<Item = Routes>) -> Rout
         .fallback(async || Code::NotFound.with("HTTP 404 Not Found"))
         .method_not_allowed_fallback(async || Code::WrongMethod.with("HTTP 405 Method Not Allowed"))
         .with_state(Arc::clone(app));
-    // Around the routes, so that it runs before one is chosen.
+    // Wrap the router so that the middleware runs before routing.
     Router::new().fallback_service(routes).layer(from_fn_with_state(Arc::clone(app), admit))
 }
 
-/// Refuses what the guard forbids, takes `/topics/` for `/topics`, and gives an answer its API's media type.
+/// Applies the guard, treats `/topics/` as `/topics`, and sets the response media type.
 async fn admit(State(app): State<Arc<App>>, mut request: Request, next: Next) -> Response {
     let (began, uri) = (Instant::now(), request.uri());
     let is_v3 = uri.path().starts_with("/v3/");
@@ -71,7 +71,8 @@ async fn admit(State(app): State<Arc<App>>, mut request: Request, next: Next) ->
     response
 }
 
-/// The proxy has no rights of its own by which it could ask the brokers, and a restart would not bring them back.
+/// Does not check the brokers. The proxy has no permissions itself, and restarting it would not
+/// help.
 async fn ready(State(app): State<Arc<App>>) -> Answer {
     if app.stopping.is_cancelled() {
         return Err(Code::Stopping.with("the proxy is stopping"));

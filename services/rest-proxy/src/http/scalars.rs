@@ -1,4 +1,4 @@
-//! Members of bodies, as people write them.
+//! Lenient deserializers for body fields.
 
 use std::any::type_name;
 use std::fmt;
@@ -8,7 +8,7 @@ use std::str::FromStr;
 use serde::de::{Error, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
-/// A number or a flag that may be written as text, or a text that may be written as one of them. Errors do not repeat it.
+/// A scalar that accepts a string, number or boolean representation. Errors omit the value.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Lenient<T>(pub(crate) T);
 
@@ -70,7 +70,7 @@ impl<'de> Deserialize<'de> for Time {
     }
 }
 
-/// An array that is not read beyond `N` items: a short item takes more room in memory than in a body.
+/// An array limited to `N` items, because small items are larger in memory than in the body.
 #[derive(Debug)]
 pub(crate) struct AtMost<T, const N: usize>(pub(crate) Vec<T>);
 

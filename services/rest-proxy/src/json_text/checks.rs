@@ -1,10 +1,10 @@
-//! What must hold for any bytes. The tests beside this file and the target in `fuzz` call the same function.
+//! Properties of arbitrary input, shared by the unit tests and the target in `fuzz`.
 
 use serde_json::Value;
 
 use crate::json_text::{NoObject, Splitter, compact, with_least_escapes};
 
-/// The objects of a stream that arrives in pieces of this length.
+/// Splits a stream into objects, feeding it in chunks of `piece` bytes.
 pub(crate) fn split(stream: &[u8], piece: usize) -> Result<Vec<Vec<u8>>, NoObject> {
     let (mut splitter, mut buffer, mut found) = (Splitter::default(), Vec::new(), Vec::new());
     for piece in stream.chunks(piece) {
@@ -16,7 +16,7 @@ pub(crate) fn split(stream: &[u8], piece: usize) -> Result<Vec<Vec<u8>>, NoObjec
     Ok(found)
 }
 
-/// It does not count where a stream is cut, and rewritten JSON has the same value.
+/// Checks that chunk boundaries are irrelevant and that rewriting JSON preserves its value.
 pub(crate) fn any_bytes(bytes: &[u8]) {
     assert_eq!(split(bytes, bytes.len() % 7 + 1), split(bytes, usize::MAX));
     let text = String::from_utf8_lossy(bytes);

@@ -1,4 +1,5 @@
-//! JSON that is split or rewritten without being parsed. The target in `fuzz` includes this module, so it uses no other.
+//! Splits and rewrites JSON without parsing it. The target in `fuzz` includes this module, so it
+//! must be self-contained.
 
 #[cfg(test)]
 mod checks;
@@ -10,7 +11,7 @@ use std::borrow::Cow;
 
 pub(crate) use self::split::{NoObject, Splitter};
 
-/// Follows JSON's strings.
+/// Tracks whether the scanner is inside a JSON string.
 #[derive(Debug, Default)]
 struct Strings {
     is_inside: bool,
@@ -18,7 +19,7 @@ struct Strings {
 }
 
 impl Strings {
-    /// Whether the next byte is no part of a string.
+    /// Consumes a byte and returns whether it is outside a string.
     fn is_outside(&mut self, byte: u8) -> bool {
         let is_quote = byte == b'"' && !self.is_escaped;
         self.is_escaped = self.is_inside && byte == b'\\' && !self.is_escaped;
@@ -27,7 +28,7 @@ impl Strings {
     }
 }
 
-/// Without blanks between its parts, so that a key has its partition however it is laid out.
+/// Removes whitespace between tokens, so that formatting does not affect a key's partition.
 pub(crate) fn compact(json: &str) -> Cow<'_, str> {
     let (mut strings, mut kept, mut from) = (Strings::default(), String::new(), 0);
     for (at, byte) in json.bytes().enumerate() {
@@ -39,8 +40,8 @@ pub(crate) fn compact(json: &str) -> Cow<'_, str> {
     if from == 0 { Cow::Borrowed(json) } else { Cow::Owned(kept + &json[from..]) }
 }
 
-/// Some clients escape `é` or `/` and others do not, and a key must have the same bytes from all. From half a surrogate pair
-/// on, the text stays as it is.
+/// Removes optional escapes, such as of `é` or `/`, so that a key has the same bytes from every
+/// client. Text from an unpaired surrogate onwards is unchanged.
 pub(crate) fn with_least_escapes(json: Cow<'_, str>) -> Cow<'_, str> {
     if !json.contains(r"\u") && !json.contains(r"\/") {
         return json;

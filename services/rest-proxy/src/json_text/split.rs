@@ -1,8 +1,8 @@
-//! Finds the ends of JSON objects that follow each other in a stream. It looks at each byte once.
+//! Splits a stream of concatenated JSON objects in a single pass.
 
 use super::Strings;
 
-/// Something else stands where an object should begin.
+/// The input does not start with an object.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct NoObject;
 
@@ -10,13 +10,13 @@ pub(crate) struct NoObject;
 pub(crate) struct Splitter {
     strings: Strings,
     depth: usize,
-    /// How much of the buffer has been looked at.
+    /// Number of bytes already scanned.
     seen: usize,
 }
 
 impl Splitter {
-    /// The length of the first object in `buffer`, with the blanks before it, once it is complete. The caller then takes that much
-    /// off the front, and otherwise only appends.
+    /// Returns the length of the first complete object, including leading whitespace. The caller
+    /// must then remove that prefix from `buffer`, and otherwise only append.
     pub(crate) fn first(&mut self, buffer: &[u8]) -> Result<Option<usize>, NoObject> {
         while let Some(&byte) = buffer.get(self.seen) {
             if self.depth == 0 && byte != b'{' && !is_blank(byte) {

@@ -6,7 +6,7 @@ use super::checks::{any_bytes, split};
 use super::{compact, with_least_escapes};
 
 #[test]
-fn the_escapes_of_json_do_not_count() {
+fn normalizes_escapes() {
     let given = r#"{"\u00e9":["a\/b",1.50,"\\u\"\u000a"]}"#;
     assert_eq!(with_least_escapes(given.into()), r#"{"é":["a/b",1.50,"\\u\"\n"]}"#);
     let broken = r#"["a","\ud800"]"#;
@@ -17,14 +17,14 @@ proptest! {
     #![proptest_config(Config { rng_seed: RngSeed::Fixed(1), ..Config::default() })]
 
     #[test]
-    fn the_layout_of_json_does_not_count(texts in prop::collection::vec("[ a\"\\\\\n{é]*", 0..4)) {
+    fn normalizes_whitespace(texts in prop::collection::vec("[ a\"\\\\\n{é]*", 0..4)) {
         let json = json!({ "a b": texts, "c": [1, { "d": null }] });
         let pretty = format!("{json:#}");
         prop_assert_eq!(compact(&pretty), json.to_string());
     }
 
     #[test]
-    fn objects_are_found_wherever_the_stream_is_cut(
+    fn splitting_ignores_chunk_boundaries(
         texts in prop::collection::vec("[{}\"\\\\ é]*", 0..5),
         between in "[ \r\n]{0,2}",
         piece in 1..40_usize,

@@ -1,4 +1,4 @@
-//! The schemas that one caller has used. No other caller finds them here, so the registry decides about each.
+//! Per-caller schema cache. It is not shared, so the registry authorizes each caller.
 
 mod registry;
 mod schema;
@@ -22,7 +22,7 @@ use crate::embedded::Format;
 use crate::error::{Code, Refusal};
 
 const MAX_SCHEMAS: usize = 128;
-/// How long a subject's last version is taken for the last.
+/// Cache lifetime of a subject's latest version.
 const LATEST_LIFETIME: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
@@ -30,7 +30,7 @@ pub(crate) struct Schemas {
     registry: Arc<Registry>,
     caller: Option<Credentials>,
     pub(crate) threads: Threads,
-    /// In groups by topic.
+    /// Grouped by topic.
     written: Mutex<Cache<Wanted, Arc<Schema>>>,
     read: Mutex<Cache<SchemaId, Arc<dyn JsonCodec>>>,
 }
@@ -84,7 +84,7 @@ impl Schemas {
         codec.await.map(Arc::from).map_err(|why| Code::InvalidSchema.with(why))
     }
 
-    /// A registry that asks for TLS is asked again with it, at the same host and port.
+    /// Retries with TLS on the same host and port if the registry requires it.
     async fn ask<T, F: Future<Output = Result<T, RegistryError>>>(
         &self,
         schema_type: &'static str,

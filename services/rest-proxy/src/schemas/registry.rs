@@ -1,4 +1,4 @@
-//! Where the schema registry is, and how a caller reaches it.
+//! Schema registry connection settings.
 
 use std::fmt;
 use std::sync::OnceLock;
@@ -25,14 +25,14 @@ const PATIENCE: Patience = Patience {
 
 pub(crate) struct Registry {
     endpoints: OnceLock<Vec<Endpoint>>,
-    /// Only a proxy without logins has any.
+    /// Set only if the proxy has no authentication.
     credentials: Option<Credentials>,
     has_logins: bool,
-    /// The keys `ssl.truststore.*`. Their file is read for each question, so it may be replaced.
+    /// The `ssl.truststore.*` properties. The file is reread per request, so it can be rotated.
     trust: Properties,
     pub(super) registers: bool,
     pub(super) normalizes: bool,
-    /// Of keys, and of values.
+    /// Subject name strategies for keys and values.
     strategies: [Strategy; 2],
 }
 
@@ -85,7 +85,7 @@ impl Registry {
         Ok(registry)
     }
 
-    /// The first call counts.
+    /// Only the first call takes effect.
     pub(crate) fn use_urls(&self, urls: &str) -> Result<(), SettingsError> {
         let endpoints = urls.split(',').map(str::trim).filter(|url| !url.is_empty()).map(|url| {
             let parsed = Endpoint::parse(url).map_err(|why| SettingsError::new(URL, why))?;
@@ -105,7 +105,7 @@ impl Registry {
         self.strategies[usize::from(role == Role::Value)]
     }
 
-    /// A caller's credentials go to `https://` alone.
+    /// Sends the caller's credentials only to `https://` URLs.
     pub(super) fn client(
         &self,
         schema_type: &'static str,

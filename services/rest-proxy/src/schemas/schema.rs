@@ -1,4 +1,4 @@
-//! The schema that a writer asks for, and the one that it gets.
+//! Requested and resolved writer schemas.
 
 use std::sync::Arc;
 
@@ -22,14 +22,15 @@ pub(crate) enum Source {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Wanted {
     pub(crate) role: Role,
-    /// Without it the registry says which.
+    /// If `None`, the registry determines the format.
     pub(crate) format: Option<Format>,
     pub(crate) subject: Option<String>,
     pub(crate) strategy: Option<Strategy>,
     pub(crate) source: Source,
 }
 
-/// What a record's report says of its schema. It is apart from the codec, which may be large: each entry of a batch can name another.
+/// Schema metadata for a record's report. Separate from the potentially large codec, because each
+/// batch entry can use a different schema.
 #[derive(Debug)]
 pub(crate) struct Registration {
     pub(crate) id: i32,

@@ -1,5 +1,5 @@
-//! Where schemas are compiled and applied. A schema can make a short record take hours, so only what is quick is done on the
-//! threads that serve requests. The rest has threads of its own, and a time limit.
+//! Thread pool for compiling and applying schemas. A schema can make a short record take hours, so
+//! slow work runs on dedicated threads with a timeout.
 
 use std::num::NonZero;
 use std::sync::Arc;
@@ -11,15 +11,15 @@ use connect_formats::embedded::JsonCodec;
 use connect_formats::format::FormatError;
 use tokio::sync::Semaphore;
 
-/// How long a record may take on a thread that serves requests. Then it is begun again on another one.
+/// Time limit on a request thread, after which the record is retried on the pool.
 const QUICK: Duration = Duration::from_millis(5);
-/// A longer record is not tried there.
+/// Larger records go directly to the pool.
 const MAX_QUICK_BYTES: usize = 16 << 10;
 const LIMIT: Duration = Duration::from_secs(10);
 
 type Translation = fn(&dyn JsonCodec, &Bytes, &mut Vec<u8>) -> Result<(), FormatError>;
 
-/// One caller can take half of them.
+/// One caller can use at most half of the threads.
 #[derive(Debug)]
 pub(crate) struct Threads {
     cores: usize,
@@ -83,7 +83,7 @@ impl Threads {
         Ok(())
     }
 
-    /// The thread counts as taken until `work` ends, also when its request has gone.
+    /// Holds the thread until `work` finishes, even if the request is cancelled.
     pub(super) async fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> Result<T, FormatError> + Send + 'static,

@@ -16,9 +16,9 @@ async fn encode(
     threads.encode(&codec, &json, &mut out).await.map(|()| out).map_err(|why| why.to_string())
 }
 
-/// Without a limit each takes many seconds, and is then taken or refused for another reason.
+/// Without the timeout, each case takes many seconds and then succeeds or fails differently.
 #[tokio::test]
-async fn a_record_is_given_up_when_its_schema_takes_too_long() {
+async fn slow_schema_times_out() {
     let numbers = || 1..=5_000;
     let symbols: Vec<_> = numbers().map(|it| format!("S{it}")).collect();
     let of_enums =
@@ -42,7 +42,7 @@ async fn a_record_is_given_up_when_its_schema_takes_too_long() {
 }
 
 #[tokio::test]
-async fn what_is_not_quick_has_the_same_result_on_another_thread() {
+async fn offloaded_record_has_same_result() {
     let (schema, enough) = (r#"{"pattern": "^a+$"}"#, Duration::from_secs(600));
     assert_eq!(encode(enough, "JSON", schema, &json!("a")).await.unwrap(), b"\x07\"a\"");
     assert!(encode(enough, "JSON", schema, &json!("b")).await.unwrap_err().contains("pattern"));

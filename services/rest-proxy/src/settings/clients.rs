@@ -1,4 +1,4 @@
-//! The keys of Kafka's clients: with the prefix `producer.` or `consumer.`, with `client.`, or with none.
+//! Kafka client properties, optionally prefixed with `producer.`, `consumer.` or `client.`.
 
 use std::time::Duration;
 
@@ -50,7 +50,7 @@ pub(super) fn producer(properties: &Properties) -> Result<ProducerConfig, Settin
             .min(max_request_bytes),
         compression: compression.unwrap_or_default(),
         idempotent,
-        // Without idempotence, a batch that is sent again would be written behind later ones.
+        // Without idempotence, retries could reorder batches.
         max_in_flight: if idempotent { in_flight } else { 1 },
         buffer_bytes: keys.number(
             "buffer.memory",
@@ -63,7 +63,7 @@ pub(super) fn producer(properties: &Properties) -> Result<ProducerConfig, Settin
     })
 }
 
-/// From a value in lower case.
+/// Parses a lowercase value.
 pub(crate) fn offset_reset(text: &str) -> Option<AutoOffsetReset> {
     match text {
         "earliest" | "smallest" => Some(AutoOffsetReset::Earliest),

@@ -1,4 +1,4 @@
-//! Values of keys, as people type them.
+//! Parsing of property values.
 
 use std::fmt::Display;
 use std::ops::RangeInclusive;
@@ -10,7 +10,7 @@ use transport::{Properties, SettingsError};
 #[derive(Clone, Copy)]
 pub(crate) struct Keys<'a> {
     properties: &'a Properties,
-    /// The first under which a key is there counts.
+    /// Prefixes in order of precedence.
     prefixes: &'a [&'a str],
 }
 
@@ -19,7 +19,7 @@ impl<'a> Keys<'a> {
         Keys { properties, prefixes }
     }
 
-    /// The key as it is written, and its value, unless that is blank.
+    /// Returns the full key and its value, unless the value is blank.
     fn find(self, key: &str) -> Option<(&'a str, &'a str)> {
         let all = self
             .prefixes
@@ -32,7 +32,7 @@ impl<'a> Keys<'a> {
         Some(self.find(key)?.1)
     }
 
-    /// What `read` makes of the value in lower case. The error says what is `expected`, and does not repeat the value.
+    /// Parses the lowercased value with `read`. The error includes `expected` but not the value.
     pub(crate) fn parsed<T>(
         self,
         key: &str,

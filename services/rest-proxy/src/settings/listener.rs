@@ -1,4 +1,4 @@
-//! Where the API listens, and where clients reach it.
+//! Listen and advertised addresses.
 
 use std::net::{Ipv4Addr, SocketAddr};
 
@@ -22,7 +22,7 @@ pub(crate) struct Listener {
 impl Listener {
     pub(crate) async fn new(config: &ProxyConfig) -> Result<Listener, SettingsError> {
         let keys = Keys::new(&config.properties, &[""]);
-        // Java's servers take an empty host for all addresses.
+        // Java servers treat an empty host as the wildcard address.
         let listener =
             keys.text(LISTENERS).map(|it| url(LISTENERS, &it.replace("://:", "://0.0.0.0:")));
         let listener = listener.transpose()?;
@@ -40,7 +40,7 @@ impl Listener {
         })
     }
 
-    /// None when each request is answered with the host that it names.
+    /// Returns `None` if URLs are derived from each request's host.
     pub(crate) fn url(&self, port: u16, requires_tls: bool) -> Option<String> {
         let scheme = if requires_tls { "https" } else { "http" };
         let Some(url) = &self.advertised else {

@@ -1,4 +1,4 @@
-//! The keys of `kafka-rest.properties`. One that only tunes Java is accepted and has no effect.
+//! Settings from `kafka-rest.properties`. Java tuning keys are accepted and ignored.
 
 mod clients;
 mod keys;
@@ -28,11 +28,11 @@ pub(crate) struct Settings {
     pub(crate) port: http_server::Limits,
     pub(crate) has_v2: bool,
     pub(crate) has_v3: bool,
-    /// What the names of v3's resources begin with, after `crn://`.
+    /// Authority of v3 resource names, which follows `crn://`.
     pub(crate) authority: String,
-    /// Of one request with records, or one record of a stream.
+    /// Size limit of a produce request or a streamed record.
     pub(crate) request_bytes: usize,
-    /// Of all requests together.
+    /// Total size limit of all requests.
     pub(crate) buffer_bytes: usize,
     pub(crate) batch_entries: usize,
     pub(crate) sessions: usize,
@@ -45,21 +45,20 @@ pub(crate) struct Settings {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct InstanceLimits {
     pub(crate) all: usize,
-    /// Of one user who has logged in.
+    /// Limit per authenticated user.
     pub(crate) of_user: usize,
     pub(crate) idle: Duration,
 }
 
-/// What an instance has unless its creator asks for something else.
 #[derive(Clone, Debug)]
 pub(crate) struct ConsumerDefaults {
     pub(crate) config: ConsumerConfig,
     pub(crate) commits_itself: bool,
     pub(crate) commit_interval: Duration,
-    /// For records, when a request names no time.
+    /// Default poll timeout.
     pub(crate) wait: Duration,
     pub(crate) answer_bytes: usize,
-    /// Of what is fetched ahead.
+    /// Size of the prefetch buffer.
     pub(crate) buffer_bytes: usize,
 }
 

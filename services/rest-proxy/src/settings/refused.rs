@@ -1,4 +1,4 @@
-//! Keys that ask for something that this proxy does not do.
+//! Unsupported properties.
 
 use client::ClientSecurity;
 use transport::{Properties, SettingsError};
@@ -11,7 +11,7 @@ const ENDPOINTS: &str =
 const NULL: &str = "null is written as no key or no value, also with a schema";
 const OWN_NAME: &str = "all callers would share it";
 
-/// Each with the values that ask for nothing, and the reason.
+/// Each entry has a key, its no-op values and the reason for rejecting other values.
 const REFUSED: [(&str, &[&str], &str); 18] = [
     ("authentication.method", &["none"], LOGINS),
     ("ssl.client.auth", &["false", "none"], LOGINS),

@@ -1,4 +1,4 @@
-//! The TLS and the logins of the port, and the security of the connections to the brokers.
+//! TLS and authentication for the listener and for broker connections.
 
 use axum::Router;
 use client::ClientSecurity;
@@ -13,11 +13,11 @@ use super::Keys;
 const OF_PORT: &str = "listeners.https.";
 
 pub(crate) struct Security {
-    /// With `rest.authentication=cluster` or `optional`.
+    /// Set with `rest.authentication=cluster` or `optional`.
     pub(crate) access: Option<Access>,
-    /// Of a port that has TLS and no logins.
+    /// Set for TLS without authentication.
     https: Option<Https>,
-    /// For requests without a login. It has none either.
+    /// Client security for unauthenticated requests. Has no credentials.
     pub(crate) anonymous: ClientSecurity,
     /// The `ssl.truststore.*` keys for the brokers.
     pub(crate) trust: Properties,
@@ -81,7 +81,8 @@ fn with_prefix(properties: &Properties, prefix: &str) -> Properties {
     keys.map(|(key, value)| (key.to_owned(), value.clone())).collect()
 }
 
-/// The keys as `http_login` takes them. In Confluent's files `ssl.*` is the port's, and `client.ssl.*` the clients'.
+/// Converts properties for `http_login`. Confluent uses `ssl.*` for the listener and `client.ssl.*`
+/// for clients.
 fn flattened(given: &Properties, is_https: bool) -> Properties {
     let (mut all, of_client) = (given.clone(), with_prefix(given, "client."));
     let is_ssl = |key: &String| key.starts_with("ssl.");

@@ -8,7 +8,7 @@ fn config(pairs: &[(&str, &str)]) -> ProxyConfig {
 }
 
 #[tokio::test]
-async fn a_file_of_confluents_proxy_is_taken() {
+async fn accepts_confluent_config_file() {
     let config = config(&[
         ("id", "kafka-rest-test-server"),
         ("bootstrap.servers", " PLAINTEXT://a:9092, PLAINTEXT://b:9092 "),
@@ -32,7 +32,7 @@ async fn a_file_of_confluents_proxy_is_taken() {
 }
 
 #[test]
-fn what_would_change_the_result_is_refused_by_its_key() {
+fn rejects_unsupported_settings_by_key() {
     for (key, value) in [
         ("authentication.method", "BASIC"),
         ("producer.acks", "0"),
@@ -48,7 +48,7 @@ fn what_would_change_the_result_is_refused_by_its_key() {
 }
 
 #[test]
-fn the_proxy_lends_its_own_login_to_nobody() {
+fn callers_never_use_proxy_credentials() {
     let security = |keys: &transport::Properties, is_https| Security::new(keys, "a:9092", is_https);
     let certificate = Authority::new("test").server("proxy").inline();
     let jaas = r#"LoginModule required username="proxy" password="secret";"#;
@@ -60,7 +60,7 @@ fn the_proxy_lends_its_own_login_to_nobody() {
     for keys in [by_password, with(certificate.clone(), &[("security.protocol", "SSL")])] {
         assert_eq!(security(&keys, false).unwrap_err().key(), "rest.authentication");
     }
-    // Here the certificate is the port's alone.
+    // Here only the listener uses the certificate.
     let keys = with(certificate, &[("client.security.protocol", "PLAINTEXT")]);
     assert!(security(&keys, true).unwrap().requires_tls());
 }

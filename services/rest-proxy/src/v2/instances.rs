@@ -1,4 +1,4 @@
-//! Creates and deletes consumer instances, and says what they read.
+//! Creates and deletes consumer instances, and manages their subscriptions.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ const MAX_NAME_BYTES: usize = 255;
 #[serde(deny_unknown_fields)]
 pub(super) struct Creation {
     name: Option<Lenient<String>>,
-    /// The former name of `name`.
+    /// Deprecated alias of `name`.
     id: Option<Lenient<String>>,
     format: Option<String>,
     #[serde(rename = "auto.offset.reset")]
@@ -76,7 +76,7 @@ pub(super) async fn create(call: Call, Small(given): Small<Creation>) -> Answer 
     }
     let random = || format!("rest-consumer-{:032x}", fastrand::u128(..));
     let instance = given.name.or(given.id).map_or_else(random, |name| name.0);
-    // No URL leads to these.
+    // These names cannot be addressed by a URL.
     if matches!(&*instance, "" | "." | "..") || instance.len() > MAX_NAME_BYTES {
         return Err(invalid("name must have 1 to 255 bytes, and not be . or .."));
     }

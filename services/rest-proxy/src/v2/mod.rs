@@ -15,7 +15,7 @@ use serde_json::json;
 use crate::error::Refusal;
 use crate::http::{AtMost, Call, Lenient, Routes, ok};
 
-/// Topics or partitions in one request about an instance. A consumer's work grows with their square.
+/// Maximum topics or partitions per consumer request. The cost is quadratic.
 const MAX_LISTED: usize = 10_000;
 
 type Listed<T> = AtMost<T, MAX_LISTED>;
@@ -56,7 +56,7 @@ struct Partition {
 }
 
 impl Partitions {
-    /// In order, and each once.
+    /// Returns the partitions, sorted and deduplicated.
     fn into_ids(self) -> Vec<TopicPartition> {
         let ids =
             self.partitions.0.into_iter().map(|it| TopicPartition::new(it.topic, it.partition.0));
@@ -64,7 +64,7 @@ impl Partitions {
     }
 }
 
-/// In the order of the questions.
+/// Returns offsets in request order.
 pub(crate) async fn list_offsets(
     call: &Call,
     wanted: &[(TopicPartition, OffsetSpec)],
@@ -73,7 +73,7 @@ pub(crate) async fn list_offsets(
     listed.map(|(id, found)| Ok(found.map_err(|why| Refusal::from(why).at(id))?.offset)).collect()
 }
 
-/// The first offset of a partition, and its end.
+/// Returns a partition's start and end offsets.
 pub(crate) async fn offset_range(
     call: &Call,
     id: &TopicPartition,

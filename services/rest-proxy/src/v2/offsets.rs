@@ -19,7 +19,8 @@ pub(super) struct Offsets {
     timestamps: Option<Listed<Timestamp>>,
 }
 
-/// Go writes an empty list as null. Its client has processed nothing, so that must not commit everything.
+/// Go writes an empty list as null. Its client has processed nothing, so that must not commit
+/// everything.
 fn null_as_empty<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Listed<Offset>>, D::Error> {
     Ok(Option::deserialize(from)?.or(Some(AtMost(Vec::new()))))
 }
@@ -39,7 +40,7 @@ struct Timestamp {
 }
 
 impl Offset {
-    /// The partition, and the offset that lies so far behind this one.
+    /// Returns the partition and this offset plus `distance`.
     fn plus(self, distance: i64) -> Result<(TopicPartition, i64), Refusal> {
         let offset = self.offset.0.checked_add(distance).filter(|offset| *offset >= 0);
         let offset =
@@ -48,7 +49,7 @@ impl Offset {
     }
 }
 
-/// The body names the last records that were processed, so the offsets behind them are committed.
+/// The body lists the last processed records, so this commits the following offsets.
 pub(super) async fn commit(call: Call, Small(given): Small<Offsets>) -> Answer {
     if given.timestamps.is_some() {
         return Err(Code::Unprocessable.with("a commit takes offsets, and no timestamps"));
@@ -93,7 +94,7 @@ pub(super) async fn seek_to_end(call: Call, Small(given): Small<Partitions>) -> 
     seek_all(&call, given, OffsetSpec::Latest).await
 }
 
-/// No partition stands for all.
+/// An empty list means all partitions.
 async fn seek_all(call: &Call, given: Partitions, spec: OffsetSpec) -> Answer {
     let mut reader = reader(call).await?;
     let ids = Some(given.into_ids()).filter(|ids| !ids.is_empty());
@@ -101,7 +102,7 @@ async fn seek_all(call: &Call, given: Partitions, spec: OffsetSpec) -> Answer {
     move_to(call, &mut reader, Vec::new(), ids.into_iter().map(|id| (id, spec)).collect()).await
 }
 
-/// Moves all positions or none. A time that no record has reached stands for the end.
+/// Seeks atomically. A timestamp after the last record seeks to the end.
 async fn move_to(
     call: &Call,
     reader: &mut Reader,
@@ -113,7 +114,7 @@ async fn move_to(
     if let Some(id) = ids.find(|id| !assigned.contains(id)) {
         return Err(Code::IllegalState.with(format!("{id} is not assigned to this instance")));
     }
-    // The ends first: a record that is written meanwhile is not passed over.
+    // Fetch end offsets first so that concurrently written records are not skipped.
     let ends: Vec<_> = wanted.iter().map(|(id, _)| (id.clone(), OffsetSpec::Latest)).collect();
     let (ends, found) = (list_offsets(call, &ends).await?, list_offsets(call, &wanted).await?);
     let found = found.into_iter().zip(ends).map(|(found, end)| if found < 0 { end } else { found });

@@ -1,4 +1,4 @@
-//! What v2 answers for the records of a request.
+//! v2 produce responses.
 
 use std::io::Write as _;
 
@@ -8,7 +8,7 @@ use crate::error::Code;
 use crate::http::{Answer, respond};
 use crate::produce::Outcome;
 
-/// The status is 200 also when records have failed, unless they were not allowed.
+/// The status is 200 even if records failed, except for authorization failures.
 pub(super) fn answer(outcomes: &[Outcome], [key_id, value_id]: [Option<i32>; 2]) -> Answer {
     let (mut status, mut out) = (200, Vec::with_capacity(outcomes.len() * 72 + 64));
     out.extend(br#"{"offsets":["#);

@@ -14,7 +14,7 @@ use crate::http::{Answer, Call, text};
 const MAX_WAIT: Duration = Duration::from_secs(60);
 
 pub(super) async fn records(call: Call) -> Answer {
-    // The routes of GET also answer HEAD, which has no body for the records.
+    // GET routes also match HEAD, which has no body for the records.
     if call.request.method != axum::http::Method::GET {
         return Err(Code::WrongMethod.with("HTTP 405 Method Not Allowed"));
     }
@@ -40,7 +40,7 @@ pub(super) async fn records(call: Call) -> Answer {
     let mut response = text(&reader.format.media_type(), body);
     let (is_written, consumed) =
         (http_server::is_written(&mut response), call.app.metrics.consumed.clone());
-    // The instance stays locked, so that no commit and no other answer is decided before this is known.
+    // Hold the lock so that commits and other responses wait for the outcome of the write.
     tokio::spawn(async move {
         if is_written.await {
             reader.note_sent(count);
@@ -50,7 +50,8 @@ pub(super) async fn records(call: Call) -> Answer {
     Ok(response)
 }
 
-/// As many as fit, and at least one. A record that cannot be decoded is an error once those before it are sent.
+/// Returns as many records as fit, and at least one. A decode error is reported only after the
+/// preceding records are sent.
 async fn first_unsent(
     call: &Call,
     reader: &Reader,

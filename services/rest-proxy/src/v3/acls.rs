@@ -13,7 +13,7 @@ use super::resource::{Cluster, constant_of};
 use crate::error::{Code, Refusal};
 use crate::http::{Answer, Small, no_content, ok, respond, segment};
 
-/// Without one of these, a deletion would remove more than was meant.
+/// Required filters, so that a deletion does not match more than intended.
 const REQUIRED_TO_DELETE: [&str; 4] = ["resource_type", "pattern_type", "operation", "permission"];
 
 #[derive(Deserialize)]
@@ -101,7 +101,7 @@ pub(super) async fn create_all(cluster: Cluster, Small(given): Small<Batch>) -> 
     no_content()
 }
 
-/// It deletes exactly the ACLs that it answers with.
+/// Deletes exactly the ACLs listed in the response.
 pub(super) async fn delete(cluster: Cluster) -> Answer {
     for key in REQUIRED_TO_DELETE {
         cluster

@@ -1,4 +1,4 @@
-//! A record as v3's requests have it.
+//! Records in v3 requests.
 
 use connect_api::Role;
 use connect_formats::subject::Strategy;
@@ -16,7 +16,7 @@ const MAX_HEADERS: usize = 1_000;
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Entry<'a> {
-    /// What a batch calls it.
+    /// Identifies the entry within a batch.
     pub(super) id: Option<Lenient<String>>,
     pub(super) partition_id: Option<Lenient<i32>>,
     #[serde(borrow)]
@@ -51,14 +51,13 @@ pub(super) struct Data<'a> {
     pub(super) data: Option<&'a RawValue>,
 }
 
-/// How a key or a value is written.
 pub(super) enum Encoding {
     Plain(Format),
     Schema(Wanted),
 }
 
 impl Data<'_> {
-    /// Data that name neither a format nor a schema have the last schema of their subject.
+    /// Without a format or schema, uses the subject's latest schema.
     pub(super) fn encoding(&self, role: Role) -> Result<Encoding, Refusal> {
         let wrong = |why| Code::BadRequest.with(why);
         let formats = "type must be BINARY, JSON, STRING, AVRO, JSONSCHEMA or PROTOBUF";

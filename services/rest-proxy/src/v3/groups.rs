@@ -1,4 +1,4 @@
-//! Consumer groups, their members and what these are assigned.
+//! Consumer groups, members and assignments.
 
 use client::{GroupDescription, GroupMemberDescription};
 use protocol::messages::ConsumerGroupDescribeRequest;
@@ -9,7 +9,7 @@ use super::resource::{Cluster, constant};
 use crate::error::{Code, Refusal};
 use crate::http::{Answer, ok, segment};
 
-/// Kafka's number for a member that uses the protocol of KIP-848.
+/// Member type for the KIP-848 protocol.
 const NEW_MEMBER: i8 = 1;
 
 /// The path and the name of a group.
@@ -54,7 +54,7 @@ pub(super) async fn one(cluster: Cluster) -> Answer {
     ok(shown(&cluster, &named(&cluster).await?).await?)
 }
 
-/// The protocol of a group, and whether a group of the new one has members of the classic one.
+/// Returns a group's protocol, and whether a KIP-848 group has classic members.
 async fn type_of(
     cluster: &Cluster,
     group: &GroupDescription,
@@ -64,7 +64,7 @@ async fn type_of(
     let request = ConsumerGroupDescribeRequest { group_ids, ..Default::default() };
     let found = match cluster.admin().request(Some(coordinator), &request).await {
         Err(why) if why.is_retriable() => return Err(why.into()),
-        // An older broker lacks the request.
+        // Older brokers do not support this API.
         response => response.ok().and_then(|mut it| it.groups.pop()),
     };
     Ok(match found.filter(|it| it.error_code == 0) {

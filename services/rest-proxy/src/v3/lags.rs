@@ -1,4 +1,4 @@
-//! How far a group's committed offsets are behind the ends of their partitions.
+//! Consumer group lag.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -26,7 +26,7 @@ impl Lag<'_> {
         self.end.saturating_sub(self.committed).max(0)
     }
 
-    /// Of its member: the id, the id of its instance, and that of its client.
+    /// Returns the member id, instance id and client id.
     fn ids(&self) -> (&str, Option<&str>, &str) {
         self.member
             .map_or(("", None, ""), |it| (&it.member_id, it.instance_id.as_deref(), &it.client_id))
@@ -37,7 +37,7 @@ fn no_offset() -> Refusal {
     Code::NotFound.with("the group has committed no offset")
 }
 
-/// Of the partitions that the path selects, the largest first.
+/// Returns the lag of the selected partitions in descending order.
 async fn lags<'a>(cluster: &Cluster, group: &'a GroupDescription) -> Result<Vec<Lag<'a>>, Refusal> {
     let mut committed = cluster.admin().committed_offsets(&group.group_id).await?;
     if committed.is_empty() {

@@ -28,7 +28,7 @@ pub(super) struct Creation {
     validate_only: Option<Lenient<bool>>,
 }
 
-/// The first form is that of the API's description, the second that of Confluent's server.
+/// The first form follows the API specification, the second Confluent's server.
 #[derive(Deserialize)]
 #[serde(
     untagged,
@@ -52,7 +52,7 @@ struct Config {
 }
 
 impl Assignments {
-    /// The brokers refuse a partition that is no number, which has -1 here.
+    /// A non-numeric partition becomes -1, which the brokers reject.
     fn encoded(self) -> Vec<CreatableReplicaAssignment> {
         let one = |partition_index, brokers: Vec<Lenient<i32>>| CreatableReplicaAssignment {
             partition_index,

@@ -15,7 +15,7 @@ pub(super) fn path(topic: &str, partition: i32) -> String {
     format!("/topics/{}/partitions/{partition}", segment(topic))
 }
 
-/// A partition, or something below it: `below` ends its URL and its name.
+/// Builds a partition or one of its subresources. `below` is the URL and name suffix.
 fn resource(
     cluster: &Cluster,
     kind: &str,

@@ -1,4 +1,4 @@
-//! Writes records that came together: a batch, or what has arrived of a stream. Each has an outcome of its own.
+//! Produces a batch or a chunk of a stream, with an outcome per record.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -45,7 +45,7 @@ pub(super) async fn batch(cluster: Cluster, body: Body) -> Answer {
     Ok(respond(207, pending.batch_report(&cluster, &ids).await))
 }
 
-/// Gives the entries, which are parts of `body`, to the producer in their order.
+/// Sends the entries, which are slices of `body`, to the producer in order.
 pub(super) async fn send<'a>(
     cluster: &Cluster,
     body: &'a Bytes,
@@ -66,7 +66,7 @@ pub(super) async fn send<'a>(
             Ok(entry) => writer.record(entry).await,
             Err(why) => Err(why),
         };
-        // v3 has one code for all that is wrong with an entry's data.
+        // v3 uses one code for all invalid entry data.
         let made = made.map_err(|why| {
             why.recoded(Code::Unprocessable, Code::BadRequest)
                 .recoded(Code::Conversion, Code::BadRequest)
@@ -83,7 +83,7 @@ struct Writer<'c, 'a> {
     cluster: &'c Cluster,
     topic: Str,
     encoder: Encoder<'c, 'a>,
-    /// A registry that is away is not waited for once for each record.
+    /// Cached to avoid waiting for an unavailable registry once per record.
     registry_failure: Option<Refusal>,
 }
 

@@ -1,4 +1,4 @@
-//! What v3 answers for each record.
+//! v3 delivery reports.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use crate::error::{Code, Refusal};
 use crate::produce::Sent;
 use crate::schemas::Registration;
 
-/// What is reported of a key or a value.
+/// Reported metadata of a key or value.
 pub(super) struct Shape {
     pub(super) size: usize,
     pub(super) format: Format,
@@ -34,7 +34,7 @@ impl Serialize for Shape {
 
 /// Entries whose records the brokers have not acknowledged yet.
 pub(super) struct Pending {
-    /// Of each entry's key and value. `sent` has a record for each that is no error.
+    /// Key and value metadata per entry. `sent` has a record for each `Ok`.
     pub(super) shapes: Vec<Result<[Option<Shape>; 2], Refusal>>,
     pub(super) sent: Sent,
 }
@@ -96,12 +96,12 @@ impl Pending {
         written.map(report).collect()
     }
 
-    /// A line for each entry.
+    /// Renders one line per entry.
     pub(super) async fn stream_report(self, cluster: &Cluster) -> Vec<u8> {
         let mut out = Vec::new();
         for mut report in self.reports(cluster).await {
             report.error_code.get_or_insert(200);
-            // Neither a report nor a vector can fail.
+            // Serializing a report to a vector cannot fail.
             let _ = serde_json::to_writer(&mut out, &report);
             out.extend(b"\r\n");
         }

@@ -1,4 +1,4 @@
-//! The form that v3 gives every resource: a kind, a URL, a name, and links to others.
+//! The v3 resource envelope: kind, URL, name and links.
 
 use std::fmt::Debug;
 use std::ops::Deref;
@@ -40,7 +40,7 @@ impl Deref for Cluster {
 }
 
 impl Cluster {
-    /// Of a path below the cluster.
+    /// Returns the URL of a path relative to the cluster.
     pub(super) fn url(&self, path: &str) -> String {
         format!("{}/v3/clusters/{}{path}", self.base_url(), segment(&self.id))
     }
@@ -49,7 +49,7 @@ impl Cluster {
         json!({ "related": self.url(path) })
     }
 
-    /// `path` and `name` are below those of the cluster. `members` is an object.
+    /// `path` and `name` are relative to the cluster. `members` must be an object.
     pub(super) fn resource(&self, kind: &str, path: &str, name: &str, members: Value) -> Value {
         let name =
             format!("crn://{}/kafka={}{name}", self.app.settings.authority, segment(&self.id));
@@ -73,7 +73,7 @@ impl Cluster {
         ok(list)
     }
 
-    /// The one of `found` if the path has the part `key`, and else their list.
+    /// Returns a single resource if the path has the parameter `key`, and a list otherwise.
     pub(super) fn one_or_list(
         &self,
         key: &str,
@@ -97,7 +97,7 @@ impl Cluster {
     }
 }
 
-/// `DescribeConfigs` as `DESCRIBE_CONFIGS`.
+/// Converts `DescribeConfigs` to `DESCRIBE_CONFIGS`.
 pub(super) fn constant(name: &str) -> String {
     let letters = name.chars().enumerate().flat_map(|(at, letter)| {
         (at > 0 && letter.is_ascii_uppercase())

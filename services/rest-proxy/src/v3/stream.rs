@@ -1,5 +1,5 @@
-//! `POST .../records`: the body is one record, or records for as long as the client likes. The answer has a line for each, in
-//! their order, and is written while further ones arrive.
+//! `POST .../records`. The body is one record or an unbounded stream. The response streams one line
+//! per record, in order.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -18,9 +18,9 @@ use crate::http::{Answer, parse, respond, take_room};
 use crate::json_text::{NoObject, Splitter};
 use crate::produce::Sent;
 
-/// Records that go to the producer together.
+/// Maximum records passed to the producer at a time.
 const MAX_GROUP: usize = 500;
-/// Groups that wait for the brokers, or for the client to take their answers. Then the body is not read on.
+/// Maximum groups waiting for the brokers or the client before backpressure applies.
 const MAX_GROUPS: usize = 16;
 
 pub(super) async fn produce(cluster: Cluster, body: Body) -> Answer {
@@ -34,7 +34,7 @@ pub(super) async fn produce(cluster: Cluster, body: Body) -> Answer {
         room,
         has_failed: false,
     };
-    // Before the answer begins, because a client may wait for `100 Continue`.
+    // Read before responding, because the client may be waiting for `100 Continue`.
     let first =
         reader.next().await.ok_or_else(|| Code::InvalidPayload.with("the body has no record"))?;
     let rest = stream::unfold(reader, async |mut reader| Some((reader.next().await?, reader)));
@@ -52,7 +52,7 @@ pub(super) async fn produce(cluster: Cluster, body: Body) -> Answer {
     Ok(respond(200, Body::from_stream(answers)))
 }
 
-/// With the room that its bytes take.
+/// Pending records and their memory reservation.
 type Group = (Pending, Option<OwnedSemaphorePermit>);
 
 struct Reader {
@@ -60,13 +60,13 @@ struct Reader {
     chunks: BodyDataStream,
     buffer: BytesMut,
     splitter: Splitter,
-    /// For the buffer.
+    /// Memory reservation for the buffer.
     room: OwnedSemaphorePermit,
     has_failed: bool,
 }
 
 impl Reader {
-    /// The next records, given to the producer. What ends the stream early is its last line.
+    /// Sends the next records to the producer. A fatal error becomes the last response line.
     async fn next(&mut self) -> Option<Group> {
         if self.has_failed {
             return None;
@@ -85,7 +85,7 @@ impl Reader {
         }
     }
 
-    /// Whole objects, and where each ends. None at the end of the body.
+    /// Returns complete objects and their end positions, or `None` at the end of the body.
     async fn objects(&mut self) -> Result<Option<(Bytes, Vec<usize>)>, Refusal> {
         let (app, request) = (&self.cluster.app, &self.cluster.request);
         request.extensions.get::<BodyDeadline>().inspect(|deadline| deadline.renew());
@@ -107,7 +107,7 @@ impl Reader {
                 return Err(Code::TooLarge.with(format!("a record has more than {limit} bytes")));
             }
             if !ends.is_empty() {
-                // A stream does not outlive its password.
+                // Reauthenticate so that revoking a password ends the stream.
                 app.sessions.user(request).await?;
                 return Ok(Some((self.buffer.split_to(end).freeze(), ends)));
             }

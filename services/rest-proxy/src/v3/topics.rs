@@ -24,7 +24,7 @@ pub(super) async fn named(cluster: &Cluster) -> Result<TopicDescription, Refusal
     produce::describe(&cluster.session, cluster.name("topic")).await
 }
 
-/// Those that the caller may see. Kafka's own are left out unless they are asked for.
+/// Lists the topics visible to the caller. Internal topics are included only on request.
 pub(super) async fn all(
     cluster: &Cluster,
     with_internal: bool,
@@ -51,7 +51,7 @@ pub(super) async fn one(cluster: Cluster) -> Answer {
     cluster.one_or_list("topic", "KafkaTopic", found)
 }
 
-/// The topics, with what the caller may do to each if the query has this flag.
+/// Returns the topics, with their authorized operations if the query sets this flag.
 async fn with_operations(
     cluster: &Cluster,
     flag: &str,

@@ -11,7 +11,7 @@ pub(crate) async fn value(api: &Api, path: &str, wanted: &str) {
 }
 
 #[tokio::test]
-async fn topics_are_made_changed_and_deleted() {
+async fn creates_alters_and_deletes_topics() {
     let broker = TestBroker::start(&[]).await;
     let (_proxy, api) = start(&broker.bootstrap(), properties(&[])).await;
     let (cluster, id) = (api.cluster().await, api.get("/brokers").await["brokers"][0].clone());

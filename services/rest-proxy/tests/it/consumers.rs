@@ -21,7 +21,7 @@ async fn commit(api: &Api, instance: &str) -> Value {
 }
 
 #[tokio::test]
-async fn what_the_client_has_not_been_sent_is_not_committed() {
+async fn unsent_records_are_not_committed() {
     let broker = TestBroker::start(&[("message.max.bytes", "20000000")]).await;
     let (proxy, api) =
         start(&broker.bootstrap(), properties(&[("max.request.size", "20000000")])).await;
@@ -38,7 +38,7 @@ async fn what_the_client_has_not_been_sent_is_not_committed() {
     assert_eq!(api.send(&format!("HEAD {instance}/records"), Value::Null).await.0, 405);
     assert_eq!(column(&api.read(&instance, 2).await, "value"), json!([1, 2]));
 
-    // More than sockets hold: the answer has begun when its client goes away.
+    // Exceed the socket buffers so that the client disconnects mid-response.
     api.ok("POST /topics/t json", records(["a".repeat(10_000_000)])).await;
     let mut socket = TcpStream::connect(proxy.addr()).await.unwrap();
     let request =
@@ -52,7 +52,7 @@ async fn what_the_client_has_not_been_sent_is_not_committed() {
 }
 
 #[tokio::test]
-async fn an_assigned_instance_moves_its_position_also_past_what_it_cannot_decode() {
+async fn assigned_instance_can_seek_past_undecodable_records() {
     let broker = TestBroker::start(&[]).await;
     let (_proxy, api) = start(&broker.bootstrap(), properties(&[])).await;
     api.create_topic("t", 1).await;

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::support::{Api, column, records, start};
 
-/// One that has a leader, and its URL.
+/// Starts a registry, waits for a leader and returns it with its URL.
 pub(crate) async fn registry(broker: &TestBroker) -> (RegistryHandle, String) {
     let mut config = RegistryConfig::new(&broker.bootstrap());
     config.listen.set_port(0);
@@ -20,7 +20,7 @@ pub(crate) async fn registry(broker: &TestBroker) -> (RegistryHandle, String) {
 }
 
 #[tokio::test]
-async fn records_with_schemas_come_back_as_they_were_written() {
+async fn records_with_schemas_round_trip() {
     let broker = TestBroker::start(&[]).await;
     let (_registry, url) = registry(&broker).await;
     let (_proxy, api) =

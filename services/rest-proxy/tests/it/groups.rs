@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use crate::support::{PATIENCE, records, start};
 
 #[tokio::test]
-async fn instances_that_commit_by_themselves_share_a_topic_and_read_each_record_once() {
+async fn auto_committing_instances_read_each_record_once() {
     let broker = TestBroker::start(&[]).await;
     let keys = [
         ("auto.offset.reset", "earliest"),

@@ -1,4 +1,4 @@
-//! What a caller may take.
+//! Resource limits.
 
 use broker_testing::TestBroker;
 use broker_testing::certificates::properties;
@@ -22,7 +22,7 @@ async fn instances_and_their_subscriptions_are_limited() {
 }
 
 #[tokio::test]
-async fn an_idle_instance_makes_room_for_another() {
+async fn idle_instance_frees_its_slot() {
     let keys = [("consumer.instances.max", "1"), ("consumer.instance.timeout.ms", "1")];
     let broker = TestBroker::start(&[]).await;
     let (_proxy, api) = start(&broker.bootstrap(), properties(&keys)).await;
@@ -32,7 +32,7 @@ async fn an_idle_instance_makes_room_for_another() {
 }
 
 #[tokio::test]
-async fn what_the_defaults_of_a_schema_add_counts_as_bytes_of_requests() {
+async fn schema_defaults_count_toward_request_limit() {
     let broker = TestBroker::start(&[]).await;
     let (_registry, url) = registry(&broker).await;
     let keys = [

@@ -44,7 +44,7 @@ async fn every_link_of_v3_leads_to_a_resource() {
     let mut urls = Vec::from(unlinked.map(|path| format!("{}{path}", api.url)));
     let mut seen = std::collections::BTreeMap::new();
     while let Some(url) = urls.pop() {
-        // This broker has no authorizer, and moves no partition.
+        // This broker has no authorizer and no reassignments.
         if !seen.contains_key(&url)
             && !url.ends_with("/acls")
             && !url

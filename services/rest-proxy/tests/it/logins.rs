@@ -30,7 +30,7 @@ async fn brokers_and_registry_decide_by_the_callers_acls() {
 
     let mut avro = records([7]);
     avro["value_schema"] = json!("\"int\"");
-    // Until the registry has a leader.
+    // Retry until the registry has a leader.
     ann.until_done("POST /topics/orders avro", &avro).await;
     avro["value_schema"] = json!("\"long\"");
     let message = bob.refused("POST /topics/orders avro", avro, 40301).await;
@@ -89,7 +89,7 @@ async fn brokers_and_registry_decide_by_the_callers_acls() {
 }
 
 #[tokio::test]
-async fn a_port_has_tls_without_logins() {
+async fn serves_tls_without_authentication() {
     let (broker, authority) = (TestBroker::start(&[]).await, Authority::new("test"));
     let keys = with(authority.server("proxy").inline(), &[("listeners", "https://127.0.0.1:0")]);
     let (proxy, plain) = start(&broker.bootstrap(), keys).await;

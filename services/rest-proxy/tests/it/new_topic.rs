@@ -1,4 +1,4 @@
-//! A topic is made anew while an instance reads it.
+//! Topic recreation while an instance is consuming.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::support::{column, records, start};
 
 #[tokio::test]
-async fn unsent_records_of_a_deleted_topic_make_an_instance_skip_none_of_the_new_one() {
+async fn unsent_records_do_not_cause_skips_after_topic_recreation() {
     let broker = TestBroker::start(&[("auto.create.topics.enable", "false")]).await;
     let (_proxy, api) = start(&broker.bootstrap(), properties(&[])).await;
     let topic = api.create_topic("t", 1).await;
@@ -27,7 +27,7 @@ async fn unsent_records_of_a_deleted_topic_make_an_instance_skip_none_of_the_new
     api.ok("POST /topics/t json", records([10, 11, 12])).await;
     // Time for the consumer to find the new topic. The result must be the same if it has not.
     tokio::time::sleep(Duration::from_secs(2)).await;
-    // This puts the unsent records back, as a pause of some seconds does.
+    // This rewinds to the unsent records, as a pause of a few seconds would.
     api.ok(&format!("POST {a}/assignments"), partitions).await;
     assert_eq!(column(&api.read(a, 1).await, "value")[0], 10);
 }

@@ -1,4 +1,4 @@
-//! Requests that succeed after some time.
+//! Retry helpers.
 
 use std::time::{Duration, Instant};
 

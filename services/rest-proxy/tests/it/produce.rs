@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::support::{PATIENCE, column, records, start};
 
 #[tokio::test]
-async fn v2_writes_all_or_names_what_is_wrong() {
+async fn v2_writes_all_records_or_reports_error() {
     let broker = TestBroker::start(&[("auto.create.topics.enable", "false")]).await;
     let keys = [("request.max.bytes", "4000"), ("producer.max.request.size", "1000")];
     let (_proxy, api) = start(&broker.bootstrap(), properties(&keys)).await;

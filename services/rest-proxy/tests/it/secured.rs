@@ -1,4 +1,4 @@
-//! A cluster with logins and ACLs, its registry, and a proxy whose own user has no right.
+//! A cluster with authentication and ACLs, a registry, and a proxy without permissions.
 
 use broker_testing::certificates::with;
 use broker_testing::protected::ProtectedBroker;
@@ -33,7 +33,7 @@ impl Secured {
         secured
     }
 
-    /// Returns when it works.
+    /// Sets a password and waits until it is accepted.
     pub(crate) async fn set_password(&self, user: &'static str, password: &'static str) {
         let security = ClientSecurity::from_properties(&self.cluster.client_keys("admin")).unwrap();
         let client =

@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use crate::support::{PATIENCE, start};
 
 #[tokio::test]
-async fn a_stream_is_answered_while_it_goes_on_and_ends_with_the_proxy() {
+async fn stream_responds_incrementally_and_ends_on_shutdown() {
     let broker = TestBroker::start(&[]).await;
     let (proxy, api) = start(&broker.bootstrap(), properties(&[])).await;
     let topic = api.create_topic("t", 1).await;

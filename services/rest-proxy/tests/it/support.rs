@@ -1,4 +1,4 @@
-//! Starts proxies, and asks them.
+//! Helpers for starting proxies and sending requests.
 
 use std::time::{Duration, Instant};
 
@@ -6,7 +6,6 @@ use broker_testing::certificates::Properties;
 use rest_proxy::{ProxyConfig, ProxyHandle, RestProxy};
 use serde_json::{Value, json};
 
-/// After this a test gives up.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(90);
 
 pub(crate) async fn start(bootstrap: &str, properties: Properties) -> (ProxyHandle, Api) {
@@ -31,8 +30,8 @@ impl Api {
         Api { url, http: transport::http::plain().build().unwrap(), login: None }
     }
 
-    /// Sends `METHOD /path`, or `METHOD /path FORMAT` with the media type of an embedded format. The answer is the status and the
-    /// body, as a string if it is not JSON.
+    /// Sends `METHOD /path`, or `METHOD /path FORMAT` for an embedded format. Returns the status
+    /// and body. A non-JSON body becomes a string.
     pub(crate) async fn try_send(
         &self,
         request: &str,
@@ -58,7 +57,7 @@ impl Api {
         self.try_send(request, body).await.unwrap()
     }
 
-    /// The body of an answer that must be a success.
+    /// Asserts success and returns the response body.
     pub(crate) async fn ok(&self, request: &str, body: Value) -> Value {
         let (status, answer) = self.send(request, body).await;
         assert!((200..300).contains(&status), "{request}: {status} {answer}");
@@ -69,7 +68,7 @@ impl Api {
         self.ok(&format!("GET {path}"), Value::Null).await
     }
 
-    /// The message of an answer that must have this `error_code`.
+    /// Asserts the `error_code` and returns the message.
     pub(crate) async fn refused(&self, request: &str, body: Value, code: u16) -> String {
         let (status, answer) = self.send(request, body).await;
         assert_eq!(answer["error_code"], code, "{request}: {answer}");
@@ -77,7 +76,7 @@ impl Api {
         answer["message"].as_str().unwrap().to_owned()
     }
 
-    /// Asks until an answer is as `wanted`.
+    /// Polls until the response satisfies `wanted`.
     pub(crate) async fn until(&self, path: &str, wanted: impl Fn(&Value) -> bool) -> Value {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -111,7 +110,7 @@ impl Api {
         path
     }
 
-    /// Creates an instance that reads a topic from its beginning and commits nothing by itself, and returns its path.
+    /// Creates an instance that reads a topic from the start without auto-commit. Returns its path.
     pub(crate) async fn subscribe(&self, group: &str, format: &str, topic: &str) -> String {
         let config = json!({ "format": format, "auto.offset.reset": "earliest", "auto.commit.enable": "false" });
         let created = self.ok(&format!("POST /consumers/{group}"), config).await;
@@ -121,7 +120,7 @@ impl Api {
         path
     }
 
-    /// The next so many records of an instance, or more.
+    /// Reads at least `count` records.
     pub(crate) async fn read(&self, instance: &str, count: usize) -> Vec<Value> {
         let (mut all, path) = (Vec::new(), format!("{instance}/records"));
         while all.len() < count {
@@ -133,12 +132,10 @@ impl Api {
     }
 }
 
-/// The body of a request of v2 with these values.
 pub(crate) fn records(values: impl IntoIterator<Item = impl Into<Value>>) -> Value {
     json!({ "records": values.into_iter().map(|it| json!({ "value": it.into() })).collect::<Value>() })
 }
 
-/// One member of each of some objects.
 pub(crate) fn column<'a>(all: impl IntoIterator<Item = &'a Value>, key: &str) -> Value {
     all.into_iter().map(|one| one[key].clone()).collect()
 }

@@ -1,6 +1,6 @@
-//! The proxy as a process, and what takes too long for the quick tests.
+//! Slow tests and tests of the proxy as a process.
 
-// Each binary uses a part of them.
+// Each test binary uses only some of the helpers.
 #[allow(dead_code)]
 #[path = "../it/secured.rs"]
 mod secured;

@@ -1,13 +1,14 @@
-//! The specification's "Schema Resolution". Paths are JSON pointers into the reader's schema, with names replaced by their types.
+//! The specification's "Schema Resolution". Paths are JSON pointers into the reader's schema, with
+//! names replaced by their types.
 //!
-//! Logical types do not count, as for Avro's Java library.
+//! Logical types are ignored, as in Avro's Java library.
 
 use std::collections::{HashMap, HashSet};
 
 use super::{Body, Field, Named, Schema, Type};
 use crate::format::Incompatibility;
 
-/// Pairs are named by the addresses of the reader's and the writer's type or definition.
+/// Pairs are keyed by the addresses of the reader's and writer's type or definition.
 type Walk = crate::format::walk::Walk<(Part, Part)>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -61,7 +62,8 @@ impl Pair<'_> {
         });
     }
 
-    /// Compares the one branch that a reader takes: that with the same full name, or else the first that matches.
+    /// Compares the branch that a reader selects: the one with the same full name, or the first
+    /// match.
     fn choose(&self, walk: &mut Walk, branches: &[Type], writer: &Type, path: &str) {
         let has_other_name = |branch: &Type| match (branch, writer) {
             (Type::Named(reader), Type::Named(writer)) => {
@@ -136,7 +138,7 @@ impl Pair<'_> {
     }
 }
 
-/// Namespaces do not count, except in aliases.
+/// Ignores namespaces, except in aliases.
 fn answers_to(reader: &Named, writer: &Named) -> bool {
     reader.name.simple == writer.name.simple || reader.aliases.contains(&writer.name)
 }

@@ -1,11 +1,11 @@
-//! Whether the default of a field is a value of its type.
+//! Validates field defaults against their types.
 
 use serde_json::Value;
 
 use super::{Body, Schema, Type};
 use crate::format::InvalidSchema;
 
-/// Values that are looked at in one schema. Unions of records can make that many of a short default.
+/// Maximum values visited per schema. Unions of records can make a short default expensive.
 const MAX_STEPS: usize = 1_000_000;
 
 impl Schema {

@@ -1,7 +1,7 @@
-//! Avro schemas, after the specification of Avro 1.12.
+//! Avro schemas, following the Avro 1.12 specification.
 //!
-//! The crate `apache-avro` is not used: its check passes over the aliases of named types, takes two uses of a name for equal
-//! without looking at what the name stands for, and stops at the first finding.
+//! `apache-avro` is not used because its check ignores aliases of named types, compares names
+//! without resolving them, and stops at the first incompatibility.
 
 mod compare;
 mod defaults;
@@ -21,13 +21,13 @@ use name::Name;
 const PRIMITIVES: [&str; 8] =
     ["null", "boolean", "int", "long", "float", "double", "bytes", "string"];
 
-/// Attributes that the specification leaves to others, such as `logicalType`.
+/// Extension attributes, such as `logicalType`.
 type Properties = Map<String, Value>;
 
 #[derive(Debug)]
 pub(super) struct Schema {
     root: Type,
-    /// Those of the imports first.
+    /// Imported types come first.
     named: Vec<Named>,
     imported: usize,
 }
@@ -71,7 +71,7 @@ struct Field {
 }
 
 impl Schema {
-    /// What people call a type. No two branches of a union are called the same.
+    /// Returns a type's display name, which is unique within a union.
     fn describe(named: &[Named], type_: &Type) -> String {
         match type_ {
             Type::Primitive(name, _) => (*name).to_owned(),

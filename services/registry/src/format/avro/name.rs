@@ -4,7 +4,7 @@ use std::fmt;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(super) struct Name {
-    /// Empty for none.
+    /// Empty for the null namespace.
     pub(super) space: String,
     pub(super) simple: String,
 }
@@ -16,7 +16,7 @@ impl Name {
         Name { space: space.to_owned(), simple: simple.to_owned() }
     }
 
-    /// How the name is written inside the namespace `space`.
+    /// Returns the name relative to the namespace `space`.
     pub(super) fn within(&self, space: &str) -> String {
         match self.space.as_str() {
             own if own == space => self.simple.clone(),
@@ -31,7 +31,8 @@ impl fmt::Display for Name {
     }
 }
 
-/// Whether a text can name a type, a field or a symbol. Letters of all scripts count, as they do for Avro's Java library.
+/// Returns whether `text` is a valid type, field or symbol name. Allows any Unicode letter, as
+/// Avro's Java library does.
 pub(super) fn is_valid(text: &str) -> bool {
     text.starts_with(|first: char| first.is_alphabetic() || first == '_')
         && text.chars().all(|c| c.is_alphanumeric() || c == '_')

@@ -9,7 +9,7 @@ use crate::format::InvalidSchema;
 
 type Result<T> = std::result::Result<T, InvalidSchema>;
 
-/// An object and its place, which its errors name.
+/// A JSON object and its path for error messages.
 #[derive(Debug)]
 pub(super) struct Object<'a> {
     pub(super) map: &'a Map<String, Value>,

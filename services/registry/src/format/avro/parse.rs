@@ -1,4 +1,4 @@
-//! From JSON to types.
+//! Parses JSON into Avro types.
 
 use std::collections::{HashMap, HashSet};
 
@@ -8,12 +8,11 @@ use super::object::Object;
 use super::{Body, Field, Name, Named, PRIMITIVES, Properties, Schema, Type};
 use crate::format::{InvalidSchema, MAX_NAME_BYTES};
 
-/// Aliases of all named types together. Each has a copy of its namespace.
+/// Maximum total number of type aliases. Each holds a copy of its namespace.
 const MAX_ALIASES: usize = 10_000;
 
 type Result<T> = std::result::Result<T, InvalidSchema>;
 
-/// The named types so far.
 #[derive(Debug, Default)]
 pub(super) struct Parser {
     pub(super) named: Vec<Named>,
@@ -22,7 +21,7 @@ pub(super) struct Parser {
 }
 
 impl Parser {
-    /// `space` is the namespace around the type, `path` its place.
+    /// Parses the type at `path` in the enclosing namespace `space`.
     pub(super) fn type_(&mut self, json: &Value, space: &str, path: &str) -> Result<Type> {
         let object = match json {
             Value::String(name) => return self.by_name(name, space, path, Properties::new()),
@@ -92,7 +91,7 @@ impl Parser {
             _ => (Body::Record { fields: Vec::new(), is_error: kind == "error" }, &["fields"]),
         };
         let space = name.space.clone();
-        // Known before its fields are read, which may refer to it.
+        // Register the type first, because its fields may refer to it.
         self.named.push(Named {
             aliases: aliases.iter().map(|alias| Name::new(alias, &space)).collect(),
             doc: object.optional("doc").map(str::to_owned),

@@ -28,7 +28,7 @@ fn spellings_of_one_schema_have_one_canonical_form() {
 }
 
 #[test]
-fn errors_name_their_place() {
+fn errors_include_path() {
     let field = |type_| record("A", json!([{ "name": "f", "type": type_ }]));
     for (schema, error) in [
         (field(json!("B")), "at /fields/0/type: the type 'B'"),
@@ -50,7 +50,7 @@ fn errors_name_their_place() {
 }
 
 #[test]
-fn a_default_must_be_of_the_fields_type() {
+fn rejects_default_of_wrong_type() {
     let flaw = |type_, default| {
         let schema = record("A", json!([{ "name": "f", "type": type_, "default": default }]));
         parse(&schema.to_string()).unwrap().flaw().map(|flaw| flaw.to_string())
@@ -80,7 +80,7 @@ fn numbers_are_promoted_one_way_and_unions_need_every_branch() {
 }
 
 #[test]
-fn only_the_readers_aliases_count() {
+fn uses_only_reader_aliases() {
     let old = record("x.Old", json!([{ "name": "a", "type": "int" }]));
     let mut new = record("x.New", json!([{ "name": "b", "type": "int", "aliases": ["a"] }]));
     assert_eq!(reads(&new, &old), ["NAME_MISMATCH /name"]);
@@ -102,7 +102,7 @@ fn an_enum_with_a_default_reads_unknown_symbols() {
 }
 
 #[test]
-fn recursive_types_end_and_names_are_looked_into() {
+fn resolves_names_and_terminates_on_recursive_types() {
     let list = |value| {
         record(
             "L",
@@ -123,7 +123,7 @@ fn recursive_types_end_and_names_are_looked_into() {
 }
 
 #[test]
-fn a_long_chain_of_names_is_refused() {
+fn rejects_long_chain_of_names() {
     let link = |n: i32| {
         record(&format!("R{n}"), json!([{ "name": "f", "type": format!("R{}", (n - 1).max(0)) }]))
     };
@@ -138,7 +138,7 @@ fn a_long_chain_of_names_is_refused() {
 }
 
 #[test]
-fn only_the_branch_that_a_reader_takes_counts() {
+fn compares_only_the_selected_union_branch() {
     let (x, y) = (json!({ "name": "x", "type": "int" }), json!({ "name": "y", "type": "int" }));
     let (old, other) = (record("a.Event", json!([x])), record("b.Event", json!([x])));
     let new = record("a.Event", json!([x, y]));
@@ -178,7 +178,7 @@ proptest! {
     #![proptest_config(seeded())]
 
     #[test]
-    fn what_is_parsed_reads_itself_and_its_forms_stay(schema in any_schema()) {
+    fn parsed_schemas_are_self_compatible_and_round_trip(schema in any_schema()) {
         if let Ok(parsed) = parse(&schema.to_string()) {
             let again = parse(&parsed.canonical).unwrap();
             prop_assert_eq!((&again.canonical, &again.normalized), (&parsed.canonical, &parsed.normalized));

@@ -1,4 +1,4 @@
-//! From types to JSON, with attributes in the order of Avro's Java library, in which registries have stored them.
+//! Serializes types to JSON. Attribute order matches Avro's Java library, and thus stored schemas.
 
 use serde_json::{Map, Value, json};
 
@@ -13,7 +13,7 @@ pub(super) fn text(schema: &Schema, normalize: bool) -> String {
 struct Writer<'a> {
     schema: &'a Schema,
     normalize: bool,
-    /// How many named types need no definition any more. They are met in the order in which they were read.
+    /// Number of named types already defined. Types are visited in parse order.
     defined: usize,
 }
 

@@ -1,4 +1,4 @@
-//! Keywords about arrays.
+//! Array keywords.
 
 use serde_json::Value;
 
@@ -13,7 +13,7 @@ pub(super) fn compare(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path:
         let what = "the writer may repeat items";
         walk.report("UNIQUE_ITEMS_ADDED", &format!("{path}/uniqueItems"), what);
     }
-    // One position more stands for all that follow.
+    // One extra position represents all remaining items.
     let positions =
         reader.list(keywords(reader).0).len().max(writer.list(keywords(writer).0).len());
     for position in 0..=positions {
@@ -22,7 +22,7 @@ pub(super) fn compare(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path:
     }
 }
 
-/// The keywords for the first items, one by one, and for the others. Draft 2020-12 has changed them.
+/// Returns the keywords for prefix items and remaining items, which changed in draft 2020-12.
 fn keywords(node: Node<'_>) -> (&'static str, &'static str) {
     match node.get("items") {
         Some(Value::Array(_)) => ("items", "additionalItems"),

@@ -1,6 +1,6 @@
-//! Takes `$ref`, `allOf`, `anyOf` and `oneOf` apart, until keywords can be compared with keywords.
+//! Decomposes `$ref`, `allOf`, `anyOf` and `oneOf` into directly comparable keywords.
 //!
-//! Paths are JSON pointers into the reader's schema, with references replaced by what they stand for.
+//! Paths are JSON pointers into the reader's schema, with references resolved.
 
 use super::node::{Identity, Node};
 use super::properties::Patterns;
@@ -16,7 +16,7 @@ pub(in crate::format) fn compare(reader: &Schema, writer: &Schema) -> Vec<Incomp
     walk.finish()
 }
 
-/// Reports why `reader` may refuse a value that `writer` allows.
+/// Reports why `reader` may reject a value that `writer` allows.
 pub(super) fn accepts(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
     walk.once((reader.identity(), "all", writer.identity()), |walk| {
         for (conjunct, path) in reader.conjuncts(path) {
@@ -37,7 +37,8 @@ struct Condition<'a> {
     path: &'a str,
 }
 
-/// A condition holds if it follows from any one part of the writer's schema. If not, the findings of the last part are reported.
+/// A condition holds if it follows from any one part of the writer's schema. If not, the findings
+/// of the last part are reported.
 fn follows(walk: &mut Walk, condition: Condition<'_>, writer: Node<'_>) {
     walk.once((condition.reader.identity(), condition.keyword, writer.identity()), |walk| {
         let conjuncts = writer.conjuncts("").into_iter().map(|(conjunct, _)| vec![conjunct]);
@@ -72,7 +73,7 @@ fn directly(walk: &mut Walk, Condition { reader, keyword, path }: Condition<'_>,
     if any_accepts(walk, writer) {
         return;
     }
-    // Each of the writer's types may have a branch of its own.
+    // Each writer type may match a different branch.
     for type_ in writer.types() {
         let mut writer = writer;
         writer.only = Some(type_);

@@ -1,4 +1,4 @@
-//! Keywords that have no rule of their own: the reader may have one only if the writer has the same.
+//! Keywords without a dedicated rule. The reader may use one only if the writer's is identical.
 
 use std::collections::HashSet;
 
@@ -38,7 +38,7 @@ pub(super) fn compare(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path:
         ),
         ("unevaluatedItems", ["prefixItems", "items", "additionalItems", "contains"].as_slice()),
     ] {
-        // One that the writer lacks is reported above.
+        // A keyword missing from the writer is reported above.
         let in_both = writer.get(keyword).and(reader.get(keyword));
         if in_both.is_none_or(|schema| schema == &Value::Bool(true)) {
             continue;
@@ -84,7 +84,7 @@ pub(super) fn unchanged(
     }
 }
 
-/// Whether two values are equal, and all that their `$ref`s stand for too.
+/// Returns whether two values are equal, including the targets of their `$ref`s.
 fn is_same(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>) -> bool {
     let (mut pairs, mut seen) = (vec![(reader, writer)], HashSet::new());
     while let Some((reader, writer)) = pairs.pop() {

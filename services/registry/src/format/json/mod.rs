@@ -1,6 +1,7 @@
-//! JSON Schema, drafts 4 to 2020-12. A reader is compatible if it accepts every document that the writer's schema accepts.
+//! JSON Schema, drafts 4 to 2020-12. A reader is compatible if it accepts every document that the
+//! writer's schema accepts.
 //!
-//! That cannot be decided in general. Where the rules cannot show it, they say that it is not so.
+//! This is undecidable in general, so schemas are incompatible unless the rules prove otherwise.
 
 mod arrays;
 mod compare;
@@ -30,12 +31,12 @@ pub(super) struct Schema {
 
 #[derive(Debug)]
 struct Document {
-    /// What references call it.
+    /// Name used by references.
     name: String,
     root: Value,
     /// JSON pointers to the parts that have an `$id` or `$anchor`.
     anchors: HashMap<String, String>,
-    /// The places of all `$ref`s, and what they say.
+    /// Path and target of each `$ref`.
     references: Vec<(String, String)>,
 }
 
@@ -69,7 +70,7 @@ impl Schema {
         Some(InvalidSchema::at(path, what))
     }
 
-    /// What a `$ref` in the document `from` stands for, and that part's document. Nothing is ever fetched.
+    /// Resolves a `$ref` in document `from` to its document and target. Never fetches anything.
     fn resolve(&self, from: usize, target: &str) -> Option<(usize, &Value)> {
         let (address, fragment) = target.split_once('#').unwrap_or((target, ""));
         let (index, base) = if address.is_empty() { (from, "") } else { self.find(from, address)? };
@@ -81,7 +82,7 @@ impl Schema {
         Some((index, document.root.pointer(&pointer)?))
     }
 
-    /// The document that an address names, and the place in it.
+    /// Resolves an address to a document and a path within it.
     fn find(&self, from: usize, address: &str) -> Option<(usize, &str)> {
         let all = || self.documents.iter().enumerate();
         let is_end = |long: &str, short: &str| {
@@ -102,7 +103,7 @@ impl Schema {
     }
 }
 
-/// Undoes the `%20` of URIs.
+/// Percent-decodes a URI fragment.
 fn unescape(fragment: &str) -> String {
     let mut parts = fragment.split('%');
     let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();

@@ -1,4 +1,4 @@
-//! A part of a schema, seen as conditions that all have to hold.
+//! A subschema, viewed as a conjunction of conditions.
 
 use serde_json::Value;
 
@@ -11,11 +11,11 @@ pub(super) struct Node<'a> {
     schema: &'a Schema,
     document: usize,
     pub(super) value: &'a Value,
-    /// Only the values of this type are looked at.
+    /// Restricts the node to values of this type.
     pub(super) only: Option<&'static str>,
 }
 
-/// Differs between the nodes of one schema.
+/// Uniquely identifies a node within a schema.
 pub(super) type Identity = (*const Value, Option<&'static str>);
 
 impl<'a> Node<'a> {
@@ -37,7 +37,7 @@ impl<'a> Node<'a> {
         self.get(keyword).map(|value| self.child(Some(value)))
     }
 
-    /// What the node's `$ref` stands for.
+    /// Resolves the node's `$ref`.
     pub(super) fn target(self) -> Option<Node<'a>> {
         let (document, value) = self.schema.resolve(self.document, self.get("$ref")?.as_str()?)?;
         Some(Node { document, value, ..self })
@@ -68,7 +68,7 @@ impl<'a> Node<'a> {
         Node { value, ..self }
     }
 
-    /// The schemas that hold beside the node's own keywords, with their places.
+    /// Returns the schemas that apply in addition to the node's keywords, with their paths.
     pub(super) fn conjuncts(self, path: &str) -> Vec<(Node<'a>, String)> {
         let target = self.target().map(|target| (target, path.to_owned()));
         let all = self.list("allOf").iter().enumerate();
@@ -78,7 +78,7 @@ impl<'a> Node<'a> {
             .collect()
     }
 
-    /// The lists of schemas of which one has to hold. That `oneOf` allows no second one is not looked at.
+    /// Returns the lists of alternatives. The exclusivity of `oneOf` is ignored.
     pub(super) fn choices(self) -> impl Iterator<Item = (&'static str, &'a [Value])> {
         let present = ["anyOf", "oneOf"].into_iter().filter(move |key| self.get(key).is_some());
         present.map(move |keyword| (keyword, self.list(keyword)))
@@ -90,7 +90,7 @@ impl<'a> Node<'a> {
         self.get("const").map(std::slice::from_ref).or_else(listed)
     }
 
-    /// The types that the node's own keywords allow. Here "number" stands for numbers that are not whole.
+    /// Returns the types that the node's own keywords allow. "number" means non-integers here.
     pub(super) fn types(self) -> impl Iterator<Item = &'static str> {
         TYPES.into_iter().filter(move |type_| self.allows(type_))
     }

@@ -1,4 +1,4 @@
-//! Keywords about objects.
+//! Object keywords.
 
 use std::collections::HashSet;
 
@@ -84,7 +84,7 @@ fn named(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
             if others.iter().any(|other| walk.fits(|walk| accepts(walk, read, *other, &path))) {
                 continue;
             }
-            // The two mistakes that people make most have messages of their own.
+            // The two most common mistakes get dedicated messages.
             let (kind, what) = match (read.value, first.value) {
                 (_, Value::Bool(true)) if property(writer, name).is_none() => (
                     "PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",

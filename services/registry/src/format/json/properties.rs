@@ -1,4 +1,4 @@
-//! Finds the schemas that hold for a property.
+//! Finds the schemas that apply to a property.
 
 use std::collections::HashMap;
 use std::rc::Rc;
@@ -8,9 +8,9 @@ use regex::{Regex, RegexBuilder};
 use super::compare::Walk;
 use super::node::Node;
 
-/// Memory of one compiled pattern.
+/// Memory limit per compiled pattern.
 const MAX_PATTERN_BYTES: usize = 1 << 20;
-/// Different patterns in one comparison.
+/// Maximum distinct patterns per comparison.
 const MAX_PATTERNS: usize = 100;
 
 /// `None` for a pattern that cannot be compiled, for example one that looks ahead.
@@ -24,7 +24,7 @@ pub(super) struct Properties<'a> {
 }
 
 impl<'a> Properties<'a> {
-    /// `None` when the comparison has passed a limit.
+    /// Returns `None` if the comparison has exceeded a limit.
     pub(super) fn new(walk: &mut Walk, node: Node<'a>) -> Option<Self> {
         let (mut patterns, mut unknown) = (Vec::new(), Vec::new());
         for (pattern, schema) in node.members("patternProperties") {
@@ -45,7 +45,7 @@ impl<'a> Properties<'a> {
         Some(Properties { node, patterns, unknown })
     }
 
-    /// The schemas that are known to hold for a name; none for an additional property.
+    /// Returns the schemas known to apply to `name`. Empty for an additional property.
     pub(super) fn schemas(&self, name: &str) -> Vec<Node<'a>> {
         let matching = self.patterns.iter().filter(|(pattern, _)| pattern.is_match(name));
         let named = self.node.keyword("properties").and_then(|all| all.keyword(name));

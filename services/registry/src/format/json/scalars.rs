@@ -1,4 +1,4 @@
-//! Keywords about single values: lists of them, numbers, strings and sizes.
+//! Scalar keywords: enumerations, numbers, strings and sizes.
 
 use serde_json::Value;
 
@@ -27,7 +27,7 @@ pub(super) fn numbers(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path:
         ("maximum", "exclusiveMaximum", 1.0, "MAXIMUM_DECREASED"),
         ("minimum", "exclusiveMinimum", -1.0, "MINIMUM_INCREASED"),
     ] {
-        // As an upper bound, and whether that is allowed itself: the lesser of two is the stricter.
+        // Normalize to (upper bound, inclusive), so that the smaller pair is stricter.
         let bound = |node: Node<'_>| {
             let is_allowed = node.get(exclusive) != Some(&Value::Bool(true));
             let plain =

@@ -101,7 +101,7 @@ fn references_are_followed_into_the_schema_itself_and_into_imports() {
 }
 
 #[test]
-fn errors_name_their_place_and_normalizing_sorts_keys() {
+fn errors_include_path_and_normalizing_sorts_keys() {
     let error = Parsed::new(JSON, r#"{"properties":{"a":{"type":"text"}}}"#, &[]).unwrap_err();
     assert!(error.to_string().starts_with("at /properties/a/type: \"type\" must be"), "{error}");
     let parsed = Parsed::new(JSON, r#"{ "type": "string", "title": "t" }"#, &[]).unwrap();
@@ -110,7 +110,7 @@ fn errors_name_their_place_and_normalizing_sorts_keys() {
 }
 
 #[test]
-fn a_condition_changes_with_what_it_refers_to() {
+fn condition_changes_with_its_reference_target() {
     let condition = json!({ "items": { "$ref": "#/$defs/x" } });
     for (keyword, value) in
         [("then", condition.clone()), ("dependencies", json!({ "a": condition }))]
@@ -126,7 +126,7 @@ fn a_condition_changes_with_what_it_refers_to() {
 }
 
 #[test]
-fn what_was_evaluated_must_stay_so() {
+fn evaluated_members_must_remain_evaluated() {
     let with_a = json!({ "properties": { "a": true } });
     for (keyword, other, more, less) in [
         ("unevaluatedProperties", "properties", json!({ "a": true }), json!({})),

@@ -1,4 +1,4 @@
-//! Whether the keywords of a schema have values of the right kind. Unknown keywords are allowed, as in every draft.
+//! Validates the types of keyword values. Unknown keywords are allowed, as in every draft.
 
 use serde_json::Value;
 
@@ -6,7 +6,7 @@ use super::{Document, TYPES};
 use crate::format::{InvalidSchema, MAX_NAME_BYTES};
 
 impl Document {
-    /// Also notes the anchors and references on its way.
+    /// Also collects anchors and references.
     pub(super) fn validate(&mut self, schema: &Value, path: &str) -> Result<(), InvalidSchema> {
         if path.len() > MAX_NAME_BYTES {
             let start: String = path.chars().take(80).collect();
@@ -71,7 +71,7 @@ pub(super) fn below(path: &str, name: &str) -> String {
     format!("{path}/{}", name.replace('~', "~0").replace('/', "~1"))
 }
 
-/// What a keyword's value must be, if it is not that.
+/// Returns the expected type if the keyword's value is invalid.
 fn misfit(keyword: &str, value: &Value) -> Option<&'static str> {
     let all = |fits: fn(&Value) -> bool| value.as_array().is_some_and(|all| all.iter().all(fits));
     let is_type = |value: &Value| value.as_str().is_some_and(|name| TYPES.contains(&name));

@@ -1,6 +1,7 @@
-//! Which changes keep the wire format readable, after "Updating A Message Type" in Protobuf's language guide.
+//! Wire compatibility, following "Updating A Message Type" in the Protobuf language guide.
 //!
-//! Messages are paired by name and fields by number. Paths are the full names of messages and fields.
+//! Messages are paired by name and fields by number. Paths are the full names of messages and
+//! fields.
 
 use std::collections::HashSet;
 
@@ -12,7 +13,7 @@ use super::Schema;
 use super::print::type_name;
 use crate::format::Incompatibility;
 
-/// Pairs are named by the reader's and the writer's message.
+/// Pairs are keyed by the reader's and writer's message names.
 type Walk = crate::format::walk::Walk<(String, String)>;
 
 pub(in crate::format) fn compare(reader: &Schema, writer: &Schema) -> Vec<Incompatibility> {
@@ -35,7 +36,7 @@ pub(in crate::format) fn compare(reader: &Schema, writer: &Schema) -> Vec<Incomp
     walk.finish()
 }
 
-/// The `oneof` that a field is declared in. An `optional` field of proto3 has one that nobody declared.
+/// Returns a field's declared `oneof`, ignoring the synthetic one of a proto3 `optional` field.
 pub(super) fn oneof_of(field: &FieldDescriptor) -> Option<OneofDescriptor> {
     field.containing_oneof().filter(|_| !field.field_descriptor_proto().proto3_optional())
 }
@@ -107,7 +108,7 @@ fn fields(walk: &mut Walk, reader: &FieldDescriptor, writer: &FieldDescriptor) {
     }
 }
 
-/// One kind for all those that are encoded alike.
+/// Maps kinds with the same wire encoding to one representative.
 fn encoding(kind: &Kind) -> Kind {
     match kind {
         Kind::Int32 | Kind::Uint32 | Kind::Uint64 | Kind::Bool | Kind::Enum(_) => Kind::Int64,

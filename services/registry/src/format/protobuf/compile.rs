@@ -12,10 +12,10 @@ use protox::prost::encoding::string;
 use super::{Schema, limits};
 use crate::format::{Import, InvalidSchema};
 
-/// What the schema's own file is called.
+/// File name of the root schema.
 const NAME: &str = "default";
 
-/// Imports that serializers use without registering them, beside `google/protobuf/`.
+/// Imports that serializers use without registering them, in addition to `google/protobuf/`.
 const BUILT_IN: [(&str, &str); 4] = [
     (
         "confluent/meta.proto",
@@ -51,7 +51,7 @@ pub(super) enum Source {
 }
 
 impl Source {
-    /// No text of a schema is base64, which has neither spaces nor semicolons.
+    /// Schema text is never valid base64, which has no spaces or semicolons.
     pub(super) fn new(text: &str) -> Source {
         STANDARD.decode(text).map_or_else(|_| Source::Text(text.to_owned()), Source::Descriptor)
     }
@@ -68,7 +68,7 @@ impl FileResolver for Files {
                 File::from_source(name, text)
             }
             (Some(Source::Descriptor(descriptor)), _) => {
-                // Of two values for a field the last one counts, so this renames the file.
+                // The last value of a field wins, so this renames the file.
                 let mut renamed = descriptor.clone();
                 string::encode(1, &name.to_owned(), &mut renamed);
                 File::decode_file_descriptor_proto(renamed.as_slice()).map_err(protox::Error::new)
@@ -87,7 +87,7 @@ pub(super) fn compile(source: Source, imports: &[Import<'_>]) -> Result<Schema, 
     let mut compiler = Compiler::with_file_resolver(Files(files));
     // Only the debug form names the line and the column.
     compiler.open_file(NAME).map_err(|error| InvalidSchema(format!("{error:?}")))?;
-    // A set of one file is encoded as a value of bytes is: field 1, with the file.
+    // A single-file set has the same encoding as a bytes value: the file in field 1.
     let set = Vec::<u8>::decode(compiler.encode_file_descriptor_set().as_slice()).ok();
     let file = compiler.descriptor_pool().get_file_by_name(NAME);
     let schema = file.zip(set).map(|(file, descriptor)| Schema { file, descriptor });

@@ -1,4 +1,4 @@
-//! Refuses files that would overflow the stack or fill the memory in the parser or the linker, which have no limits of their own.
+//! Rejects files that would exhaust the stack or memory in the unbounded parser and linker.
 
 use protox::file::File;
 use protox::prost::Message;
@@ -6,7 +6,7 @@ use protox::prost_reflect::{DynamicMessage, ReflectMessage, Value};
 
 use crate::format::{InvalidSchema, MAX_NAME_BYTES};
 
-/// Brackets inside each other, and parts of an option's name. Each is a level of recursion.
+/// Maximum bracket depth and option name parts. Each adds a level of recursion.
 const MAX_NESTING: usize = 32;
 
 fn check_depth(depth: usize) -> Result<(), InvalidSchema> {
@@ -28,7 +28,7 @@ fn check_part(part: &DynamicMessage) -> Result<(), InvalidSchema> {
         // The option `(a).b.c` is a message inside a message.
         ("name", Value::List(parts)) => check_depth(parts.len()),
         ("aggregate_value", Value::String(text)) => check_text(text),
-        // The linker copies a name into the full names of all that is inside.
+        // The linker copies a name into the full name of every nested element.
         ("name" | "package", Value::String(name)) if name.len() > MAX_NAME_BYTES => {
             Err(InvalidSchema(format!("it has a name of more than {MAX_NAME_BYTES} bytes")))
         }
@@ -53,7 +53,7 @@ pub(super) fn check_text(text: &str) -> Result<(), InvalidSchema> {
                 tail
             }
             _ => {
-                // In an option's value the parser passes over a bracket that closes nothing.
+                // The parser skips unmatched closing brackets in option values.
                 open.pop_if(|last| matches!(&[*last, *first], b"{}" | b"[]" | b"<>"));
                 tail
             }

@@ -1,4 +1,5 @@
-//! Protobuf schemas (proto2 and proto3): as text, or as a file descriptor in base64, which clients outside Java send.
+//! Protobuf schemas (proto2 and proto3): as text, or as a file descriptor in base64, which clients
+//! outside Java send.
 
 mod compare;
 mod compile;
@@ -19,7 +20,7 @@ use compile::{Source, compile};
 #[derive(Debug)]
 pub(super) struct Schema {
     file: protox::prost_reflect::FileDescriptor,
-    /// The file's descriptor, without the places of things in the text.
+    /// The file descriptor, without source locations.
     descriptor: Vec<u8>,
 }
 
@@ -33,7 +34,7 @@ pub(super) fn parse(text: &str, imports: &[Import<'_>]) -> Result<Parsed, Invali
     let source = Source::new(text);
     let given = compile(source.clone(), imports)?;
     let printed = print::text(&given.file, false);
-    // What is stored must mean what was sent, so the printed form is read again.
+    // Reparse the printed form to verify that it is equivalent to the input.
     let (canonical, schema) = match (compile(Source::Text(printed.clone()), imports), source) {
         (Ok(again), Source::Descriptor(_)) => (printed, again),
         (Ok(again), Source::Text(_)) if again.descriptor == given.descriptor => (printed, again),
@@ -42,7 +43,7 @@ pub(super) fn parse(text: &str, imports: &[Import<'_>]) -> Result<Parsed, Invali
                 "the descriptor cannot be stored; send the text: {error}"
             )));
         }
-        // It has something that is not printed, such as a group.
+        // The schema uses an unprintable construct, such as a group.
         (_, Source::Text(text)) => {
             return Ok(Parsed {
                 normalized: text.clone(),

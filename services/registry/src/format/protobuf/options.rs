@@ -2,7 +2,7 @@
 
 use protox::prost_reflect::{DynamicMessage, FieldDescriptor, Kind, MapKey, Value};
 
-/// Each option as `name = value`, those of Protobuf itself first.
+/// Formats each option as `name = value`, built-in options first.
 pub(super) fn list(options: &DynamicMessage) -> Vec<String> {
     let own = options.fields().map(|(field, value)| (field.name().to_owned(), field.kind(), value));
     let custom =
@@ -15,7 +15,7 @@ pub(super) fn list(options: &DynamicMessage) -> Vec<String> {
     all
 }
 
-/// Options as they follow a field or a value of an enum.
+/// Formats the options of a field or enum value.
 pub(super) fn bracketed(options: Vec<String>) -> String {
     if options.is_empty() { String::new() } else { format!(" [{}]", options.join(", ")) }
 }
@@ -48,7 +48,7 @@ pub(super) fn literal(value: &Value, kind: &Kind) -> String {
                 let key = literal(&key.clone().into(), kind);
                 format!("{{ key: {key} value: {} }}", literal(value, &of_values))
             };
-            // A map has no order of its own, and the same schema must give the same text.
+            // Sort map entries so that the output is deterministic.
             let mut entries: Vec<_> = entries.iter().map(entry).collect();
             entries.sort();
             format!("[{}]", entries.join(", "))

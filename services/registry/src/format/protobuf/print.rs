@@ -1,6 +1,6 @@
 //! A file descriptor as text: without comments, and with the full names of types.
 //!
-//! Messages keep their order also in the normalized form, since records name their message by its position.
+//! Normalization preserves message order, because records identify messages by index.
 
 use protox::prost_reflect::{
     DynamicMessage, EnumDescriptor, ExtensionDescriptor, FileDescriptor, Kind, ServiceDescriptor,
@@ -62,7 +62,7 @@ impl Printer {
             .for_each(|option| self.line(format!("option {option};")));
     }
 
-    /// `ranges` include their ends.
+    /// `ranges` are inclusive.
     pub(super) fn reserved(&mut self, ranges: impl Iterator<Item = (i64, i64)>, names: &[String]) {
         ranges.for_each(|(first, last)| self.line(format!("reserved {first} to {last};")));
         names.iter().for_each(|name| self.line(format!("reserved {};", quoted(name.as_bytes()))));

@@ -31,7 +31,8 @@ impl Printer {
         });
     }
 
-    /// Fields and inner messages. A map counts as an inner message, and keeps its position among them.
+    /// Fields and inner messages. A map counts as an inner message, and keeps its position among
+    /// them.
     fn members(&mut self, message: &MessageDescriptor) {
         let declared = message.descriptor_proto().field.iter();
         let mut fields: Vec<_> =
@@ -98,7 +99,7 @@ impl Printer {
         if let Some(default) = &field.default_value {
             all.push(match field.r#type() {
                 Type::String => format!("default = {}", quoted(default.as_bytes())),
-                // A descriptor has bytes with their escapes.
+                // Byte defaults are already escaped in the descriptor.
                 Type::Bytes => format!("default = \"{default}\""),
                 _ => format!("default = {default}"),
             });
@@ -113,7 +114,7 @@ impl Printer {
     }
 }
 
-/// Sorts by number, but leaves the maps in their order among each other.
+/// Sorts by number, preserving the relative order of map fields.
 fn sort_keeping_maps(fields: &mut [FieldDescriptor]) {
     let maps: Vec<_> = fields.iter().filter(|field| field.is_map()).cloned().collect();
     fields.sort_by_key(FieldDescriptor::number);
@@ -124,7 +125,7 @@ fn sort_keeping_maps(fields: &mut [FieldDescriptor]) {
         .for_each(|(place, map)| *place = map);
 }
 
-/// The name that a field has in JSON unless it says otherwise.
+/// Returns a field's default JSON name.
 fn camel_case(name: &str) -> String {
     let mut words = name.split('_');
     let mut result = words.next().unwrap_or_default().to_owned();

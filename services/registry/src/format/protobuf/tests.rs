@@ -40,7 +40,7 @@ const PROTO2: &str = r#"
     extend M { repeated sint64 more = 100; }"#;
 
 #[test]
-fn the_printed_form_means_what_the_text_and_the_descriptor_mean() {
+fn printed_form_is_equivalent_to_text_and_descriptor() {
     for text in [PROTO3, PROTO2] {
         let parsed = parse(text);
         assert!(!parsed.canonical.contains("comment"), "it was printed: {}", parsed.canonical);
@@ -60,14 +60,14 @@ fn normalizing_sorts_fields_and_not_messages() {
 }
 
 #[test]
-fn a_text_with_a_group_is_kept_as_it_is() {
+fn text_with_group_is_stored_verbatim() {
     let text = "message M { optional group G = 1 { optional int32 a = 2; } }";
     assert_eq!(parse(text).canonical, text);
     assert!(Parsed::new(PROTOBUF, &parse(text).serialized().unwrap(), &[]).is_err());
 }
 
 #[test]
-fn errors_name_their_place_and_deep_nesting_is_refused() {
+fn errors_include_location_and_deep_nesting_is_rejected() {
     let error = |text: &str| Parsed::new(PROTOBUF, text, &[]).unwrap_err().to_string();
     let unknown = error("syntax = 'proto3';\nmessage M { Other a = 1; }");
     assert!(unknown.contains(":2:13") && unknown.contains("Other"), "{unknown}");
@@ -76,7 +76,7 @@ fn errors_name_their_place_and_deep_nesting_is_refused() {
 }
 
 #[test]
-fn fields_may_come_go_and_change_within_an_encoding() {
+fn allows_wire_compatible_field_changes() {
     for (one, other) in [
         ("int32 a = 1;", "string b = 2;"),
         ("int32 a = 1;", "uint64 renamed = 1;"),
@@ -91,7 +91,7 @@ fn fields_may_come_go_and_change_within_an_encoding() {
 }
 
 #[test]
-fn changes_of_the_wire_format_are_found() {
+fn detects_wire_format_changes() {
     for (syntax, reader, writer, finding) in [
         (3, "sint32 a = 1;", "int32 a = 1;", "FIELD_SCALAR_KIND_CHANGED M.a"),
         (3, "A a = 1;", "string a = 1;", "FIELD_KIND_CHANGED M.a"),
@@ -132,7 +132,7 @@ fn imported_messages_are_compared_too() {
 }
 
 #[test]
-fn what_is_too_deep_or_too_long_for_the_linker_is_refused() {
+fn rejects_input_exceeding_linker_limits() {
     use base64::Engine;
     use protox::prost::Message;
     let with = |rest: String| {
@@ -169,7 +169,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 200, ..seeded() })]
 
     #[test]
-    fn a_damaged_descriptor_is_refused_or_stored_as_valid_text(at in any::<prop::sample::Index>(), byte: u8) {
+    fn corrupt_descriptor_is_rejected_or_stored_as_valid_text(at in any::<prop::sample::Index>(), byte: u8) {
         use base64::Engine;
         let mut descriptor = super::STANDARD.decode(parse(PROTO2).serialized().unwrap()).unwrap();
         *at.get_mut(&mut descriptor) = byte;

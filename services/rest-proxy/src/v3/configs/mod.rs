@@ -76,7 +76,7 @@ pub(super) async fn of_all_brokers(cluster: Cluster) -> Answer {
     cluster.list("KafkaBrokerConfig", all)
 }
 
-/// Topics whose configs the caller may not see, or that have just been deleted, are left out.
+/// Omits topics that the caller cannot describe or that were just deleted.
 pub(super) async fn of_all_topics(cluster: Cluster) -> Answer {
     let mut all = Vec::new();
     for topic in topics::all(&cluster, false).await? {
@@ -103,7 +103,7 @@ pub(super) async fn reset(cluster: Cluster) -> Answer {
     alter_all(cluster, Small(Batch { data: vec![change], validate_only: None })).await
 }
 
-/// All or none.
+/// Applies all changes atomically.
 pub(super) async fn alter_all(cluster: Cluster, Small(given): Small<Batch>) -> Answer {
     let (resource_type, resource_name, broker) = Owner::named(&cluster).await?.in_kafka();
     let configs = given.data.into_iter().map(Change::encoded).collect::<Result<_, _>>()?;

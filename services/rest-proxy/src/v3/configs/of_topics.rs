@@ -1,4 +1,4 @@
-//! Changes the configs of several topics: for each topic, all or none.
+//! Alters the configs of several topics, atomically per topic.
 
 use protocol::messages::IncrementalAlterConfigsRequest;
 use protocol::messages::incremental_alter_configs_request::AlterConfigsResource;

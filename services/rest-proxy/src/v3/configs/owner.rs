@@ -1,4 +1,4 @@
-//! What has configs, and how they are read and shown.
+//! Config resources and their rendering.
 
 use protocol::Str;
 use protocol::messages::DescribeConfigsRequest;
@@ -11,7 +11,7 @@ use crate::http::segment;
 use crate::v3::clusters::named_broker;
 use crate::v3::resource::Cluster;
 
-/// By Kafka's numbers.
+/// Indexed by Kafka's config source id.
 const SOURCES: [&str; 7] = [
     "UNKNOWN",
     "DYNAMIC_TOPIC_CONFIG",
@@ -30,7 +30,7 @@ pub(super) enum Owner {
 }
 
 impl Owner {
-    /// The one that the path names.
+    /// Resolves the resource from the request path.
     pub(super) async fn named(cluster: &Cluster) -> Result<Owner, Refusal> {
         Ok(match (cluster.find("topic"), cluster.find("broker")) {
             (Some(topic), _) => Owner::Topic(topic.to_owned()),
@@ -47,7 +47,7 @@ impl Owner {
         }
     }
 
-    /// Its type and name in Kafka's requests, and the broker that has to be asked.
+    /// Returns the Kafka resource type, the resource name and the broker to query.
     pub(super) fn in_kafka(&self) -> (i8, Str, Option<i32>) {
         match self {
             Owner::Topic(name) => (2, name.into(), None),
@@ -56,7 +56,7 @@ impl Owner {
         }
     }
 
-    /// In the order of their names.
+    /// Returns the configs sorted by name.
     pub(super) async fn configs(&self, cluster: &Cluster) -> Result<Vec<Value>, Refusal> {
         let (resource_type, resource_name, broker) = self.in_kafka();
         let resources = vec![DescribeConfigsResource {

@@ -25,7 +25,7 @@ fn place(record: &Value) -> Option<(i64, i64)> {
     record["partition"].as_i64().zip(record["offset"].as_i64())
 }
 
-/// It sends no value twice.
+/// Never sends a value twice.
 async fn write(api: Api, acknowledged: Seen) {
     for first in (0..).step_by(100) {
         let request = format!("POST /topics/t/partitions/{} json", first / 100 % 3);
@@ -41,7 +41,7 @@ async fn write(api: Api, acknowledged: Seen) {
     }
 }
 
-/// It commits after each answer, and makes its instance anew after each failure.
+/// Commits after each response and recreates the instance after each failure.
 async fn read(api: Api, seen: Seen) {
     let send = async |request: &str, body: Value| {
         api.try_send(request, body.to_string()).await.ok().filter(|it| it.0 < 300)

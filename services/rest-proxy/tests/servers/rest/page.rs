@@ -1,4 +1,4 @@
-//! The proxy of `vltava up`, with the commands of its page.
+//! Runs the documented commands against the proxy of `vltava up`.
 
 use std::net::TcpListener;
 use std::path::Path;
@@ -19,7 +19,7 @@ fn up(dir: &Path, more: &[&str]) -> Result<Server> {
 }
 
 #[test]
-fn the_commands_of_the_page_print_what_it_says() -> Result<()> {
+fn documented_commands_print_documented_output() -> Result<()> {
     let dir = tempfile::tempdir()?;
     std::fs::write(dir.path().join("cluster.yaml"), REGISTRY)?;
     let up = up(dir.path(), &["--rest-port=0", "-f", "cluster.yaml"])?
@@ -45,8 +45,8 @@ fn the_commands_of_the_page_print_what_it_says() -> Result<()> {
 }
 
 #[test]
-fn up_goes_on_when_the_default_port_is_taken() -> Result<()> {
-    // If this fails, somebody else has it.
+fn up_continues_when_default_port_is_in_use() -> Result<()> {
+    // If binding fails, the port is already in use.
     let _taken = TcpListener::bind("127.0.0.1:8082");
     let dir = tempfile::tempdir()?;
     up(dir.path(), &[])?.says("no REST proxy: 127.0.0.1:8082 is taken")?.terminate()

@@ -1,11 +1,11 @@
-//! A password that was replaced.
+//! Password revocation.
 
 use serde_json::Value;
 
 use crate::secured::Secured;
 
 #[tokio::test]
-async fn a_replaced_password_reaches_neither_its_client_nor_its_instances() {
+async fn old_password_loses_access_to_client_and_instances() {
     let secured = Secured::start(&[]).await;
     let old = secured.api("admin", "right");
     old.create_topic("t", 1).await;
