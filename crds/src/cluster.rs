@@ -1,6 +1,7 @@
-//! `Cluster`: brokers and what they keep.
+//! `Cluster`: brokers and their storage.
 //!
-//! [`resource`] is the kind. [`Cluster`] and [`ClusterSpec`] of this module itself are those of release 0.1.
+//! [`resource`] defines the current types. [`Cluster`] and [`ClusterSpec`] in this module are the
+//! release 0.1 types.
 
 pub(crate) mod kind;
 pub mod listener;
@@ -20,7 +21,7 @@ use crate::common::{Resources, Storage, one};
 pub use crate::compat::cluster::{Cluster, ClusterSpec};
 use crate::condition::Condition;
 
-/// Broker keys that the operator sets itself, so that no spec may.
+/// Broker keys managed by the operator, which a spec may not set.
 pub const OPERATOR_KEYS: &[&str] = &[
     "advertised.listeners",
     "broker.id",
@@ -37,33 +38,33 @@ pub const OPERATOR_KEYS: &[&str] = &[
     "process.roles",
 ];
 
-/// The brokers of a cluster, all alike.
+/// Settings shared by all brokers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct Brokers {
-    /// Number of brokers. More: brokers start, and partitions move on to them. Fewer: everything moves off the
-    /// brokers with the highest ids (or those of `removeIds`) first, and only then do they go.
+    /// Number of brokers. Scaling up moves partitions to the new brokers. Scaling down first drains
+    /// the brokers with the highest IDs, or those in `removeIds`, and then removes them.
     #[serde(default = "one")]
     #[schemars(range(min = 1, max = 1000))]
     pub replicas: i32,
-    /// Ids of brokers that should not be: where fewer brokers are wanted these go instead of the highest ids,
-    /// and where as many are wanted others take their place. New brokers never get an id of this list.
+    /// IDs of brokers to remove. When scaling down, they are removed instead of the highest IDs. If
+    /// `replicas` is unchanged, new brokers replace them. New brokers never use a listed ID.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(range(min = 0)), extend("x-kubernetes-list-type" = "set"))]
     pub remove_ids: Vec<i32>,
     /// Volume of each broker. It is kept when the Cluster is deleted.
     #[serde(default)]
     pub storage: Storage,
-    /// What becomes of the volumes of brokers that went.
+    /// Retention policy for the volumes of removed brokers.
     #[serde(default)]
     pub persistent_volume_claim_retention_policy: VolumeRetention,
-    /// Most brokers of one zone that a roll restarts at a time. More than one go together only where the brokers say that
-    /// this very set may stop; the first broker with a changed spec goes alone all the same, and that of the active
-    /// controller last.
+    /// Maximum number of brokers in one zone that a rolling update restarts at a time. Brokers
+    /// restart together only if the cluster confirms that this is safe. The first broker always
+    /// restarts alone, and the active controller restarts last.
     #[serde(default = "one")]
     #[schemars(range(min = 1, max = 100))]
     pub max_unavailable: i32,
-    /// CPU and memory of each broker. Default: 100m and 256Mi are requested, 1Gi is the limit.
+    /// CPU and memory of each broker. Default: requests of 100m and 256Mi, and a 1Gi memory limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<Resources>,
 }
@@ -81,15 +82,16 @@ impl Default for Brokers {
     }
 }
 
-/// What holds for all moves of partitions that the operator has made: on to new brokers, off brokers that go, to another number
-/// of replicas, and those of a Rebalance that does not say otherwise.
+/// Settings for all partition reassignments started by the operator: scaling, replication factor
+/// changes, and Rebalances that do not override them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct ClusterRebalance {
-    /// Bytes a second that moves may take of each broker, one way, as a Kubernetes quantity such as `50Mi`. It is set before
-    /// moves begin, as the cluster-wide default of the broker config `reassignment.replication.throttled.rate`, and a change
-    /// holds at once, without a restart. The limit goes when this field is taken away; without it that config is left as it
-    /// is, and by default there is none.
+    /// Reassignment throttle in bytes per second, per broker and direction, as a Kubernetes
+    /// quantity such as `50Mi`. It is applied before reassignments start, as the cluster-wide
+    /// default of `reassignment.replication.throttled.rate`. Changes take effect without a restart,
+    /// and removing the field removes the limit. If the field was never set, the broker config is
+    /// left unchanged and is unlimited by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 32),
@@ -98,23 +100,23 @@ pub struct ClusterRebalance {
     pub bandwidth: Option<String>,
 }
 
-/// When volumes are deleted, in the words of a StatefulSet.
+/// Volume retention policy, modeled on that of a StatefulSet.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct VolumeRetention {
-    /// `Retain` keeps the volume of a broker that was scaled away, and a later broker of the same id takes it up
-    /// again. `Delete` removes it, after everything has moved off it.
+    /// Policy for the volume of a broker removed by scaling down. `Retain` keeps it for a later
+    /// broker with the same ID. `Delete` deletes it after the broker is drained.
     #[serde(default)]
     pub when_scaled: Retention,
-    /// What becomes of a volume that is `Lost`: its claim was bound to a PersistentVolume that does not exist any
-    /// more. `Retain` waits for a person, who restores the PersistentVolume or asks for another by annotating the claim.
-    /// `Replace` makes an empty volume that is filled from the other brokers, once they say that they have everything
-    /// in sync; a volume that had the only copy of something is never replaced so.
+    /// Policy for a `Lost` claim, whose PersistentVolume no longer exists. `Retain` waits for an
+    /// administrator to restore the volume or request a replacement by annotating the claim.
+    /// `Replace` creates an empty volume and replicates to it once the other brokers are in sync. A
+    /// volume that held the only copy of any data is never replaced automatically.
     #[serde(default)]
     pub when_lost: LostVolume,
 }
 
-/// What to do about a volume that is lost.
+/// Policy for a lost volume.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 pub enum LostVolume {
     #[default]
@@ -122,7 +124,7 @@ pub enum LostVolume {
     Replace,
 }
 
-/// Whether a volume stays.
+/// Whether to retain or delete a volume.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 pub enum Retention {
     #[default]
@@ -130,69 +132,70 @@ pub enum Retention {
     Delete,
 }
 
-/// What the cluster is.
+/// Observed state of the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterStatus {
-    /// The `metadata.generation` that this status speaks of.
+    /// The `metadata.generation` that this status reflects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// `Ready`, `Reconciling` and `Stalled`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Vec<Condition>,
-    /// Kafka's id of the cluster.
+    /// Kafka cluster ID.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster_id: Option<String>,
     /// Address for clients inside Kubernetes, as `host:port`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bootstrap: Option<String>,
-    /// Brokers that exist.
+    /// Current number of brokers.
     #[serde(default)]
     pub replicas: i32,
-    /// Brokers that are ready.
+    /// Number of ready brokers.
     #[serde(default)]
     pub ready_replicas: i32,
     /// Label selector of the brokers' pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub selector: Option<String>,
-    /// Volumes of brokers that are or were. Once there is one, the storage class stays.
+    /// Number of volumes of current and former brokers. Once a volume exists, the storage class is
+    /// immutable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volumes: Option<i32>,
-    /// One entry a broker.
+    /// Status of each broker.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["id"]))]
     pub brokers: Vec<BrokerStatus>,
-    /// Brokers that are on their way in or out. The operator writes it down before it acts, so that it goes on
-    /// from here after a restart.
+    /// The scaling operation in progress. The operator records it before acting, so that it can
+    /// resume after a restart.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scaling: Option<Scaling>,
 }
 
-/// What is on its way while brokers come and go.
+/// Progress of a scaling operation.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Scaling {
-    /// Ids of brokers that partitions are still to move on to.
+    /// IDs of new brokers that have yet to receive their partitions.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub adding: Vec<i32>,
-    /// Ids of brokers that everything is to move off, or that are not forgotten yet.
+    /// IDs of brokers that are being drained or are not yet unregistered.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub removing: Vec<i32>,
-    /// The broker whose volume is being replaced by an empty one, until it has everything again.
+    /// The broker whose volume is being replaced. Set until it has caught up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replacing: Option<Replacing>,
-    /// Bytes that have still to move.
+    /// Bytes remaining to move.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes_left: Option<i64>,
-    /// Most bytes that there were to move since `startTime`.
+    /// Peak number of bytes to move since `startTime`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes_total: Option<i64>,
-    /// When the moves began.
+    /// Start time of the reassignments.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "optional_time")]
     pub start_time: Option<Time>,
-    /// Topics that cannot move as things are.
+    /// Topics that currently cannot be reassigned.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub blocked_topics: Vec<String>,
 }
@@ -201,11 +204,12 @@ pub struct Scaling {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Replacing {
-    /// Id of the broker.
+    /// Broker ID.
     pub id: i32,
-    /// UID of the PersistentVolumeClaim that goes.
+    /// UID of the PersistentVolumeClaim being replaced.
     pub claim_uid: String,
-    /// Kafka's ids of the data folders that the metadata quorum knew of the broker: that which goes, and older ones.
+    /// The broker's directory IDs known to the metadata quorum: the one being replaced and any
+    /// older ones.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub directory_ids: Vec<String>,
 }
@@ -214,20 +218,20 @@ fn optional_time(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     schemars::json_schema!({"type": "string", "format": "date-time"})
 }
 
-/// What one broker is.
+/// Observed state of a broker.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct BrokerStatus {
-    /// Kafka's node id.
+    /// Kafka node ID.
     pub id: i32,
-    /// Whether its current pod is ready and made from the current spec.
+    /// Whether the broker's pod is ready and up to date.
     pub ready: bool,
-    /// Name of its pod.
+    /// Name of the broker's pod.
     pub pod: String,
-    /// Zone of the node that it runs on, which is its rack.
+    /// Zone of the broker's node, used as its rack.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
-    /// What it waits for, if it is not ready.
+    /// Reason why the broker is not ready.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waiting_for: Option<String>,
 }

@@ -1,4 +1,4 @@
-//! What several kinds share: references, storage, compute resources.
+//! Types shared between resources: references, storage and compute resources.
 
 use std::collections::BTreeMap;
 
@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::config;
 
-/// Most replicas that any group of workers may have.
+/// Maximum number of replicas in a worker group.
 pub const MAX_REPLICAS: i32 = 1000;
 
-/// A name in the same namespace.
+/// A reference to an object in the same namespace.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct LocalRef {
@@ -20,18 +20,18 @@ pub struct LocalRef {
 }
 
 impl LocalRef {
-    /// A reference to `name`.
+    /// Creates a reference to `name`.
     pub fn new(name: impl Into<String>) -> Self {
         Self { name: name.into() }
     }
 }
 
-/// A volume that a pod keeps for good.
+/// A pod's persistent volume.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct Storage {
-    /// Size of the volume, as a Kubernetes quantity such as `10Gi`. It may grow where the storage class allows
-    /// expansion; no volume shrinks.
+    /// Volume size, as a Kubernetes quantity such as `10Gi`. It can be increased if the storage
+    /// class allows expansion. Volumes cannot shrink.
     #[serde(default = "default_size")]
     #[schemars(
         length(min = 1, max = 32),
@@ -58,7 +58,7 @@ fn default_size() -> String {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct Resources {
-    /// What the scheduler sets aside, such as `cpu: 500m` and `memory: 1Gi`.
+    /// Resource requests, such as `cpu: 500m` and `memory: 1Gi`.
     #[serde(
         default,
         skip_serializing_if = "BTreeMap::is_empty",
@@ -66,7 +66,7 @@ pub struct Resources {
     )]
     #[schemars(schema_with = "quantities")]
     pub requests: BTreeMap<String, String>,
-    /// What the container may use at most.
+    /// Resource limits.
     #[serde(
         default,
         skip_serializing_if = "BTreeMap::is_empty",
@@ -76,7 +76,7 @@ pub struct Resources {
     pub limits: BTreeMap<String, String>,
 }
 
-/// As a pod takes them: `cpu: 1`, `cpu: 0.5` and `cpu: 500m`.
+/// Accepts the same forms as a pod: `cpu: 1`, `cpu: 0.5` and `cpu: 500m`.
 fn quantities(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     schemars::json_schema!({
         "type": "object",

@@ -1,14 +1,14 @@
-//! Conditions: the same three on every object, and the closed list of their reasons.
+//! The three conditions of every resource, and their reasons.
 //!
-//! The rules are kstatus': `Ready` is always there (the definition's default makes it `Unknown` before the
-//! operator has seen the object), `Reconciling=True` means that the operator is still working or waiting and
-//! will get there by itself, `Stalled=True` means that somebody must change something.
+//! Conditions follow kstatus. `Ready` is always present and defaults to `Unknown` until the first
+//! reconcile. `Reconciling=True` means that the operator will converge without intervention.
+//! `Stalled=True` means that user action is required.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// One condition, in Kubernetes' own shape.
+/// A standard Kubernetes condition.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Condition {
@@ -17,11 +17,11 @@ pub struct Condition {
     pub type_: String,
     /// `True`, `False` or `Unknown`.
     pub status: String,
-    /// Why, as one CamelCase word of a documented list.
+    /// Machine-readable CamelCase reason, from a documented list.
     pub reason: String,
-    /// Why, for people.
+    /// Human-readable details.
     pub message: String,
-    /// The `metadata.generation` that this condition speaks of.
+    /// The `metadata.generation` that this condition reflects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// When `status` last changed.
@@ -36,16 +36,16 @@ fn date_time(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 /// The condition types that every object has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ConditionType {
-    /// The object is what its spec asks for, and serves.
+    /// The object matches its spec and is serving.
     Ready,
-    /// The operator is working on it or waiting for something that will come by itself.
+    /// The operator is making progress or waiting on a transient state.
     Reconciling,
-    /// Nothing will change until somebody changes something.
+    /// Progress requires user action.
     Stalled,
 }
 
 impl ConditionType {
-    /// As it is written in YAML.
+    /// Returns the serialized name.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
@@ -59,16 +59,16 @@ impl ConditionType {
 /// A condition's status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ConditionStatus {
-    /// It holds.
+    /// The condition holds.
     True,
-    /// It does not hold.
+    /// The condition does not hold.
     False,
     /// Not known yet.
     Unknown,
 }
 
 impl ConditionStatus {
-    /// As it is written in YAML.
+    /// Returns the serialized name.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
@@ -81,21 +81,21 @@ impl ConditionStatus {
 
 macro_rules! reasons {
     ($($(#[doc = $doc:literal])+ $name:ident),+ $(,)?) => {
-        /// Every reason that a condition may carry. A retired reason is never used again for another thing.
+        /// A condition reason. Retired reasons are never reused.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
         pub enum Reason { $($(#[doc = $doc])+ $name),+ }
 
         impl Reason {
-            /// All of them, for the documentation and its test.
+            /// All reasons, for generating and testing the documentation.
             pub const ALL: &[Reason] = &[$(Reason::$name),+];
 
-            /// As it is written in YAML.
+            /// Returns the serialized name.
             #[must_use]
             pub fn as_str(self) -> &'static str {
                 match self { $(Self::$name => stringify!($name)),+ }
             }
 
-            /// What it means and what to do: one sentence or two.
+            /// Returns a short explanation and remedy.
             #[must_use]
             pub fn explanation(self) -> &'static str {
                 match self { $(Self::$name => concat!($($doc),+).trim_ascii()),+ }
@@ -105,43 +105,51 @@ macro_rules! reasons {
 }
 
 reasons! {
-    /// The operator has not looked at the object yet. If this lasts, the operator is not running or watches another namespace.
+    /// The operator has not reconciled the object yet. If this persists, check that the operator is
+    /// running and watches this namespace.
     NotReconciled,
-    /// Everything the spec asks for is there and serves.
+    /// The object matches its spec and is serving.
     Ready,
     /// Nothing is in progress.
     Done,
-    /// Nothing stands in the way.
+    /// Nothing is blocking progress.
     NotStalled,
     /// Child objects are being created or changed.
     Applying,
-    /// Pods are starting or being replaced; the message names them and says what each waits for.
+    /// Pods are starting or being replaced. The message lists what each is waiting for.
     PodsNotReady,
-    /// A pod keeps failing or its image cannot be pulled; read the message and the pod's log, then correct the spec.
+    /// A pod keeps failing or its image cannot be pulled. Check the message and the pod's log, then
+    /// correct the spec.
     PodFailing,
-    /// Brokers are restarted one after the other because the spec changed, and after an upgrade the features that need all of them are turned on; the message says how far that is and what it waits for.
+    /// A rolling restart is applying a spec change, or cluster-wide features are being enabled
+    /// after an upgrade. The message reports progress.
     Rolling,
-    /// Brokers were added, and partitions move on to them; the message says how far that is.
+    /// Partitions are moving to new brokers. The message reports progress.
     ScalingUp,
-    /// Brokers are to go, and everything moves off them first; the message says how far that is.
+    /// Brokers are being drained before removal. The message reports progress.
     ScalingDown,
-    /// Brokers are to go, and some topics cannot move off them; the message names them and says what to change.
+    /// Some topics cannot move off the brokers being removed. The message lists them and the
+    /// required changes.
     ScaleDownBlocked,
-    /// A broker's volume is replaced by an empty one and filled again from the other brokers; the message says how far that is.
+    /// A broker's volume is being replaced and replicated from the other brokers. The message
+    /// reports progress.
     ReplacingVolume,
-    /// A broker's volume is to be replaced, and something is on it alone, or volumes of former brokers are in the way; the message says what, and what to do.
+    /// A volume cannot be replaced because it holds the only copy of some data, or because volumes
+    /// of former brokers block it. The message gives the cause and remedy.
     ReplaceBlocked,
-    /// A broker's volume does not exist any more, or was deleted and goes when its pod stops; restore it, or let it be replaced, as the message says.
+    /// A broker's volume no longer exists, or will be deleted when its pod stops. Restore or
+    /// replace it as described in the message.
     VolumeLost,
-    /// The brokers could not say whether the next step is safe; nothing is restarted or removed until they can.
+    /// The brokers could not confirm that the next step is safe. Restarts and removals are paused
+    /// until they can.
     SafetyUnknown,
-    /// What the cluster began with is not known any more; the message says which object to restore.
+    /// The cluster's identity is missing. Restore the object named in the message.
     IdentityLost,
-    /// The pods are ready, but the service does not answer yet.
+    /// The pods are ready, but the service is not responding yet.
     EndpointNotReady,
-    /// The spec cannot work as written; the message says which field and what to write.
+    /// The spec is invalid. The message names the field and the fix.
     InvalidSpec,
-    /// The spec asks for something that this version does not do yet.
+    /// The spec uses a feature that this version does not support.
     Unsupported,
     /// The referenced Cluster does not exist in this namespace; create it or correct `clusterRef`.
     ClusterNotFound,
@@ -149,43 +157,45 @@ reasons! {
     ClusterNotReady,
     /// The referenced Connect does not exist in this namespace; create it or correct `connectRef`.
     ConnectNotFound,
-    /// The referenced Connect, or that of a Connector's own workers, exists and is not ready.
+    /// The referenced Connect, or a Connector's dedicated Connect, is not ready.
     ConnectNotReady,
-    /// A topic that the application reads or writes does not exist and no Topic object promises it; create a Topic.
+    /// A topic that the application uses does not exist and has no Topic object. Create a Topic.
     TopicNotFound,
-    /// A topic that the application needs is promised by a Topic object that is not ready yet.
+    /// A Topic object that the application needs is not ready yet.
     WaitingForTopic,
-    /// The broker refused the change; the message is the broker's.
+    /// The broker rejected the change. The message contains its error.
     BrokerRefused,
-    /// The broker or worker could not be reached; it will be tried again.
+    /// The broker or worker is unreachable. The operator will retry.
     Unreachable,
-    /// The topic has more partitions than the spec asks for, and Kafka cannot remove partitions; raise `partitions` or make a new topic.
+    /// The topic has more partitions than specified, and Kafka cannot remove partitions. Increase
+    /// `partitions` or create a new topic.
     PartitionsReduced,
-    /// The topic cannot have as many replicas as the spec asks for; the message says why.
+    /// The specified replication factor cannot be reached. The message gives the cause.
     ReplicationFactorDiffers,
-    /// The topic gets more or fewer replicas; the message says how far that is.
+    /// The topic's replication factor is changing. The message reports progress.
     Reassigning,
-    /// The moves are planned and shown; they are made once `spec.approved` is true.
+    /// The rebalance plan is ready. Set `spec.approved` to true to execute it.
     ProposalReady,
-    /// Partitions are being moved; the message says how far that is.
+    /// Partitions are being moved. The message reports progress.
     Rebalancing,
-    /// Another object manages the same thing, or has a volume of the same name; the message says which.
+    /// Another object, named in the message, manages the same resource or has a volume with the
+    /// same name.
     Conflict,
-    /// The Connect worker refused the connector's configuration; the message is the worker's.
+    /// The Connect worker rejected the connector's configuration. The message contains its error.
     ConnectorRefused,
     /// The connector or one of its tasks failed; the message is the first line of its trace.
     ConnectorFailed,
     /// The connector's tasks are starting.
     ConnectorStarting,
-    /// The connector is paused or stopped, as the spec asks.
+    /// The connector is paused or stopped, as specified.
     ConnectorSuspended,
     /// The application's workers are starting, restoring state or taking over partitions.
     AppStarting,
-    /// The application stopped with an error; the message is the worker's.
+    /// The application failed. The message contains the worker's error.
     AppFailed,
-    /// The object is being deleted; the message says what is still to be done.
+    /// The object is being deleted. The message lists the remaining steps.
     Deleting,
-    /// The Kubernetes API refused or failed a request; it will be tried again.
+    /// A Kubernetes API request failed. The operator will retry.
     ApiError,
 }
 

@@ -1,7 +1,8 @@
-//! Maps of configuration keys, as every kind has one.
+//! The `config` map of each resource.
 //!
-//! A value is a text, a number or a boolean, and always kept as a text: `retention.ms: 60000` and `retention.ms: "60000"` are the same.
-//! The API server cannot be told to take just these three, so it takes anything, and what else there is does not read as the kind.
+//! Values may be strings, numbers or booleans and are stored as strings, so `retention.ms: 60000`
+//! equals `retention.ms: "60000"`. A CRD schema cannot express this union, so the API server
+//! accepts any value and other types fail deserialization.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,13 +11,13 @@ use serde::Deserializer;
 use serde::de::{Deserialize, Error, MapAccess, Visitor};
 use serde_json::{Map, Value, json};
 
-/// Most keys that one object may set.
+/// Maximum number of keys per object.
 pub const MAX_KEYS: usize = 256;
 
-/// Reads a map whose values are texts, numbers or booleans, all kept as texts.
+/// Deserializes a map of strings, numbers or booleans into strings.
 ///
 /// # Errors
-/// A value of another type, or more than [`MAX_KEYS`] keys.
+/// If a value has another type, or there are more than [`MAX_KEYS`] keys.
 pub fn deserialize<'de, D: Deserializer<'de>>(d: D) -> Result<BTreeMap<String, String>, D::Error> {
     d.deserialize_map(ConfigVisitor)
 }
@@ -29,8 +30,8 @@ pub(crate) fn schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     })
 }
 
-/// The schema of a map that may not set these keys; `message` says why. No rule can look into a map that takes anything, so each of these
-/// keys is a field with a rule that always fails.
+/// Returns a map schema that rejects `keys` with `message`. CEL cannot inspect untyped maps, so
+/// each key is declared as a field whose rule always fails.
 pub(crate) fn schema_without(keys: &[&str], message: &str) -> schemars::Schema {
     let refused = json!({
         "description": "Not allowed here.",
@@ -59,7 +60,7 @@ impl<'de> Visitor<'de> for ConfigVisitor {
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
         let mut all = BTreeMap::new();
         while let Some((key, value)) = map.next_entry::<String, Option<ConfigValue>>()? {
-            // A key without a value is one that is not set.
+            // Treat null as unset.
             let Some(value) = value else { continue };
             if all.len() == MAX_KEYS {
                 return Err(A::Error::custom(format!("more than {MAX_KEYS} configuration keys")));
@@ -117,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_and_booleans_mean_their_text() {
+    fn converts_numbers_and_booleans_to_strings() {
         let read =
             read(json!({"a": 5, "b": "5", "c": -1, "d": 0.5, "e": 1e3, "f": false})).unwrap();
         let texts: Vec<_> = read.values().map(String::as_str).collect();
@@ -125,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_text_is_refused() {
+    fn rejects_non_scalar_values() {
         assert!(read(json!({"a": null})).unwrap().is_empty(), "it is not set");
         for value in [json!([1]), json!({"b": 1})] {
             let error = read(json!({"a": value})).unwrap_err().to_string();

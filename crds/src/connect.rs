@@ -1,6 +1,7 @@
 //! `Connect`: a group of Connect workers.
 //!
-//! [`resource`] is the kind. [`Connect`] and [`ConnectSpec`] of this module itself are those of release 0.1.
+//! [`resource`] defines the current types. [`Connect`] and [`ConnectSpec`] in this module are the
+//! release 0.1 types.
 
 pub(crate) mod kind;
 pub mod resource;
@@ -12,7 +13,7 @@ use serde::{Deserialize, Serialize};
 pub use crate::compat::connect::{Connect, ConnectSpec};
 use crate::condition::Condition;
 
-/// Worker keys that the operator sets itself, so that no spec may.
+/// Worker keys managed by the operator, which a spec may not set.
 pub const OPERATOR_KEYS: &[&str] = &[
     "bootstrap.servers",
     "group.id",
@@ -22,7 +23,8 @@ pub const OPERATOR_KEYS: &[&str] = &[
     "rest.advertised.port",
 ];
 
-/// Annotation: names of Secrets, with commas between them. Workers see the keys of each as files in its folder below [`SECRETS_DIR`].
+/// Annotation with comma-separated Secret names. Each is mounted in a subdirectory of
+/// [`SECRETS_DIR`].
 pub const SECRETS: &str = "vltava.dev/secrets";
 /// Annotation: as [`SECRETS`], for ConfigMaps and [`CONFIG_MAPS_DIR`].
 pub const CONFIG_MAPS: &str = "vltava.dev/config-maps";
@@ -31,11 +33,11 @@ pub const SECRETS_DIR: &str = "/mnt/secrets";
 /// Where ConfigMaps are mounted.
 pub const CONFIG_MAPS_DIR: &str = "/mnt/config-maps";
 
-/// What the worker group is.
+/// Observed state of the worker group.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ConnectStatus {
-    /// The `metadata.generation` that this status speaks of.
+    /// The `metadata.generation` that this status reflects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// `Ready`, `Reconciling` and `Stalled`.
@@ -48,16 +50,17 @@ pub struct ConnectStatus {
     /// Version that the workers report.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
-    /// Workers that exist.
+    /// Current number of workers.
     #[serde(default)]
     pub replicas: i32,
-    /// Workers that are ready.
+    /// Number of ready workers.
     #[serde(default)]
     pub ready_replicas: i32,
     /// Label selector of the workers' pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub selector: Option<String>,
-    /// Volumes of workers that are or were. Once there is one, the storage class stays.
+    /// Number of volumes of current and former workers. Once a volume exists, the storage class is
+    /// immutable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volumes: Option<i32>,
 }

@@ -1,6 +1,7 @@
 //! `Connector`: a connector that runs on a group of Connect workers.
 //!
-//! [`resource`] is the kind. [`Connector`] and [`ConnectorSpec`] of this module itself are those of release 0.1.
+//! [`resource`] defines the current types. [`Connector`] and [`ConnectorSpec`] in this module are
+//! the release 0.1 types.
 
 pub mod details;
 pub(crate) mod kind;
@@ -14,10 +15,10 @@ use serde::{Deserialize, Serialize};
 pub use crate::compat::connector::{Connector, ConnectorSpec};
 use crate::condition::Condition;
 
-/// Keys that have fields of their own, so that `config` may not set them.
+/// Keys with dedicated spec fields, which `config` may not set.
 pub const OPERATOR_KEYS: &[&str] = &["connector.class", "name", "tasks.max"];
 
-/// What a connector should do.
+/// Target state of a connector.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum ConnectorState {
@@ -28,7 +29,7 @@ pub enum ConnectorState {
 }
 
 impl ConnectorState {
-    /// Kafka Connect's word for it: `RUNNING`, `PAUSED` or `STOPPED`.
+    /// Returns the Kafka Connect name: `RUNNING`, `PAUSED` or `STOPPED`.
     #[must_use]
     pub fn as_kafka(self) -> &'static str {
         match self {
@@ -39,42 +40,42 @@ impl ConnectorState {
     }
 }
 
-/// What the connector is.
+/// Observed state of the connector.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(transform = details::add_to)]
 pub struct ConnectorStatus {
-    /// The `metadata.generation` that this status speaks of.
+    /// The `metadata.generation` that this status reflects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// `Ready`, `Reconciling` and `Stalled`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Vec<Condition>,
-    /// State that the workers report, in Kafka Connect's words, such as `RUNNING`.
+    /// Kafka Connect state of the connector, such as `RUNNING`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<String>,
-    /// Running tasks of all, as `1/1`.
+    /// Running and total tasks, such as `1/1`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tasks_running: Option<String>,
-    /// One entry a task.
+    /// Status of each task.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["id"]))]
     pub tasks: Vec<TaskStatus>,
 }
 
-/// What one task is.
+/// Observed state of a task.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TaskStatus {
-    /// Number of the task, from 0.
+    /// Task ID, starting at 0.
     pub id: i32,
-    /// State that the workers report, in Kafka Connect's words.
+    /// Kafka Connect state of the task.
     pub state: String,
-    /// Worker that runs it, as `host:port`.
+    /// Worker that runs the task, as `host:port`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub worker: Option<String>,
-    /// First line of the trace, if the task failed, without values of secret keys.
+    /// First line of a failed task's trace, with secrets redacted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trace: Option<String>,
 }

@@ -9,32 +9,34 @@ use serde_json::{Map, Value};
 
 use crate::common::LocalRef;
 
-/// What is added to the pods. A change restarts them, as any other change does.
+/// Additional pod settings. Changes restart the pods.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct PodSettings {
-    /// Labels of the pods, beside the operator's own.
+    /// Additional pod labels.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub labels: BTreeMap<String, String>,
-    /// Annotations of the pods, beside the operator's own.
+    /// Additional pod annotations.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub annotations: BTreeMap<String, String>,
     /// Labels that a node must have.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub node_selector: BTreeMap<String, String>,
-    /// As in a pod. The operator's own `podAntiAffinity`, which prefers a node for each pod, stays unless this has one.
+    /// Affinity, as in a pod spec. The default `podAntiAffinity`, which prefers one pod per node,
+    /// applies unless overridden here.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub affinity: Option<PodPart>,
-    /// As in a pod.
+    /// Tolerations, as in a pod spec.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub tolerations: Vec<PodPart>,
-    /// As in a pod. They replace the operator's own, which prefer an even spread.
+    /// Topology spread constraints, as in a pod spec. They replace the defaults, which prefer an
+    /// even spread.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub topology_spread_constraints: Vec<PodPart>,
-    /// Secrets with which the image is pulled.
+    /// Secrets for pulling the image.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub image_pull_secrets: Vec<LocalRef>,
@@ -44,8 +46,8 @@ pub struct PodSettings {
     pub priority_class_name: Option<String>,
 }
 
-/// The settings that only narrow down where pods run. The others can grant something: a label lets a pod through a NetworkPolicy, and a
-/// toleration on to a reserved node.
+/// Pod settings that only restrict placement. Other settings can grant privileges: labels can match
+/// a NetworkPolicy, and tolerations allow reserved nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
@@ -53,14 +55,15 @@ pub struct Placement {
     /// Labels that a node must have.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub node_selector: BTreeMap<String, String>,
-    /// As in a pod. They replace the operator's own, which prefer an even spread.
+    /// Topology spread constraints, as in a pod spec. They replace the defaults, which prefer an
+    /// even spread.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub topology_spread_constraints: Vec<PodPart>,
 }
 
-/// An object that is written as in a pod's spec. The operator checks its fields: their schemas would make each definition several times
-/// as large.
+/// A fragment of a pod spec. The operator validates it, because its schema would multiply the size
+/// of each CRD.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct PodPart(Map<String, Value>);

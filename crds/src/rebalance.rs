@@ -1,4 +1,4 @@
-//! `Rebalance`: partitions moved between the brokers that are there.
+//! `Rebalance`: redistributes partitions among existing brokers.
 
 use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
@@ -8,7 +8,7 @@ use crate::common::LocalRef;
 use crate::condition::Condition;
 use crate::rules::fixed_ref;
 
-/// What should be done about brokers that hold unequal shares.
+/// A request to balance partitions across brokers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, CustomResource, KubeSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[kube(
@@ -80,15 +80,17 @@ use crate::rules::fixed_ref;
 )]
 #[kube(validation = fixed_ref("phase", "clusterRef", "clusterRef cannot be changed once there is a proposal, which is for one cluster; create another Rebalance instead"))]
 pub struct RebalanceSpec {
-    /// Cluster whose partitions are to be moved.
+    /// Cluster to rebalance.
     pub cluster_ref: LocalRef,
-    /// Whether the moves are to be made. While it is false, `status.proposal` says what they would be. True makes them, once:
-    /// what was completed is not taken up again. False again stops moves that are under way, and proposes anew.
+    /// Whether to execute the plan. While false, `status.proposal` shows the planned moves. Setting
+    /// it to true executes them once, and a completed rebalance is not repeated. Setting it back to
+    /// false stops ongoing moves and creates a new proposal.
     #[serde(default)]
     pub approved: bool,
-    /// Bytes a second that the moves may take of each broker, one way, as a Kubernetes quantity such as `50Mi`. It may be changed
-    /// while they are made. When they are completed or stopped, the limit that was there before is put back; a Rebalance that
-    /// is deleted meanwhile leaves it. Default: `spec.rebalance.bandwidth` of the Cluster.
+    /// Throttle in bytes per second, per broker and direction, as a Kubernetes quantity such as
+    /// `50Mi`. It can be changed during the rebalance. The previous limit is restored when the
+    /// rebalance completes or is stopped, but not if the Rebalance is deleted first. Default: the
+    /// Cluster's `spec.rebalance.bandwidth`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 32),
@@ -97,7 +99,7 @@ pub struct RebalanceSpec {
     pub bandwidth: Option<String>,
 }
 
-/// Where a rebalance is.
+/// Phase of a rebalance.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 pub enum RebalancePhase {
     /// The proposal waits for approval.
@@ -105,57 +107,58 @@ pub enum RebalancePhase {
     Proposed,
     /// Partitions are being moved.
     Executing,
-    /// All moves are made.
+    /// All moves have finished.
     Completed,
 }
 
-/// What is proposed, and how far it is.
+/// Observed state of the rebalance.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RebalanceStatus {
-    /// The `metadata.generation` that this status speaks of.
+    /// The `metadata.generation` that this status reflects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// `Ready`, `Reconciling` and `Stalled`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Vec<Condition>,
-    /// Where it is.
+    /// Current phase.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub phase: Option<RebalancePhase>,
-    /// The moves, as they were planned last before the approval. They are planned anew as they are made, because
-    /// partitions grow and move meanwhile.
+    /// The last plan before approval. Moves are replanned during execution, because partitions keep
+    /// growing and moving.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proposal: Option<Proposal>,
-    /// How far the moves are.
+    /// Progress of the moves.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub progress: Option<Progress>,
-    /// The limit that was there before this one set its own, written down before it did: it is put back at the end.
+    /// The throttle recorded before this rebalance set its own. It is restored at the end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit_before: Option<LimitBefore>,
 }
 
-/// A limit that is to be put back.
+/// A throttle to restore.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct LimitBefore {
-    /// Bytes a second, of the cluster-wide default of `reassignment.replication.throttled.rate`; missing if it was not set.
+    /// Previous cluster-wide default of `reassignment.replication.throttled.rate`, in bytes per
+    /// second. Absent if it was unset.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes_per_second: Option<i64>,
 }
 
-/// Moves that would even the brokers out.
+/// A plan to balance the brokers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Proposal {
-    /// Partitions that would be moved.
+    /// Number of partitions to move.
     pub moves: i64,
     /// Bytes that would be copied.
     pub bytes: i64,
-    /// What was not known or not possible when it was planned.
+    /// Missing information and limitations that affected the plan.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
-    /// The first of them.
+    /// The first planned moves.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub partitions: Vec<ProposedMove>,
 }
@@ -164,24 +167,24 @@ pub struct Proposal {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ProposedMove {
-    /// The topic.
+    /// Topic name.
     pub topic: String,
-    /// The partition.
+    /// Partition number.
     pub partition: i32,
-    /// Brokers that hold it, the preferred leader first.
+    /// Current replicas, preferred leader first.
     pub from: Vec<i32>,
-    /// Brokers that would hold it.
+    /// Target replicas.
     pub to: Vec<i32>,
 }
 
-/// How far the moves are.
+/// Progress of a rebalance.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Progress {
-    /// Partitions that are still to be moved.
+    /// Number of partitions remaining.
     pub partitions_left: i64,
-    /// Those of them that are being moved.
+    /// Number of partitions currently moving.
     pub partitions_moving: i64,
-    /// Bytes that have still to be copied, at most.
+    /// Upper bound on the bytes remaining to copy.
     pub bytes_left: i64,
 }

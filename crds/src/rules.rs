@@ -1,14 +1,14 @@
-//! Rules in CEL that several kinds have.
+//! CEL rules shared between kinds.
 //!
-//! `vltava up` checks objects by the same definitions, and passes over a rule with a function that only Kubernetes has.
+//! `vltava up` validates with the same CRDs, and skips rules that use Kubernetes-only functions.
 
 use kube::core::Rule;
 
 /// The condition of [`workload_name`].
 pub(crate) const IS_WORKLOAD_NAME: &str = "self.metadata.name.find('^[a-z][a-z0-9-]*$') != ''";
 
-/// A field that cannot change once the status has the field `made`: what the object stands for is there then. Before that a person may
-/// correct it. `rule` says that `self` and `oldSelf`, whole objects, agree.
+/// Makes a field immutable once the status has the field `made`, which shows that the underlying
+/// resource exists. `rule` compares the whole objects `self` and `oldSelf`.
 pub(crate) fn fixed(made: &str, path: &str, rule: &str, message: &str) -> Rule {
     let text = format!("!has(oldSelf.status) || !has(oldSelf.status.{made}) || ({rule})");
     Rule::new(text).message(message).field_path(format!(".spec.{path}"))
@@ -20,12 +20,12 @@ pub(crate) fn fixed_ref(made: &str, field: &str, message: &str) -> Rule {
     fixed(made, field, &rule, message)
 }
 
-/// [`fixed`] for a text that need not be there.
+/// [`fixed`] for an optional string.
 pub(crate) fn fixed_text(made: &str, field: &str, message: &str) -> Rule {
     fixed(made, field, &same_text(field), message)
 }
 
-/// That a text of the spec, which need not be there, is as it was.
+/// Returns a CEL expression that checks that an optional spec string is unchanged.
 pub(crate) fn same_text(field: &str) -> String {
     let (new, old) = (format!("self.spec.{field}"), format!("oldSelf.spec.{field}"));
     format!("has({new}) ? has({old}) && {new} == {old} : !has({old})")
@@ -38,8 +38,8 @@ pub(crate) fn fixed_storage_class(storage: &str) -> Rule {
     fixed_text("volumes", &format!("{storage}.storageClassName"), message)
 }
 
-/// The names of Services and pods begin with the object's, and those take no dot and no digit at the beginning. On a laptop there are
-/// neither Services nor pods, so that such names work there: it is `find` and not `matches`.
+/// Rejects names with dots or a leading digit, which are invalid in Service and pod names. Uses
+/// `find` instead of `matches` so that `vltava up`, which has no such limits, skips the rule.
 pub(crate) fn workload_name(kind: &str) -> Rule {
     let message = format!(
         "the name of a {kind} has lower case letters, digits and '-' only, and begins with a \

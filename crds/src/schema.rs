@@ -1,8 +1,8 @@
-//! The canonical form of a definition: structural, small, and equal to what an API server gives back.
+//! Normalizes CRDs to a small structural form that matches what the API server returns.
 //!
-//! What derive macros make is valid JSON Schema, but an API server refuses some of it (`additionalProperties:
-//! false` beside properties), warns of some (formats that it does not know) and drops some on the way, so that
-//! GitOps tools would see a difference for ever. Nothing here depends on the kind.
+//! Derived schemas are valid JSON Schema, but the API server rejects some constructs
+//! (`additionalProperties: false` with properties), warns about unknown formats, and drops others,
+//! which GitOps tools would report as permanent drift. This module is independent of the kind.
 
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::{
     CustomResourceConversion, CustomResourceDefinition, JSONSchemaProps,
@@ -12,7 +12,8 @@ use serde_json::{Map, Value, json};
 /// Formats that Kubernetes knows and that mean something in these schemas.
 const FORMATS: &[&str] = &["int32", "int64", "double", "float", "date-time", "byte"];
 
-/// Rewrites every version's schema, and gives `status` its first condition, with `waiting` as its message.
+/// Normalizes every version's schema and adds a default status condition with the message
+/// `waiting`.
 #[must_use]
 pub fn canonical(mut crd: CustomResourceDefinition, waiting: &str) -> CustomResourceDefinition {
     let names = &mut crd.spec.names;
@@ -43,7 +44,7 @@ fn canonical_schema(schema: &JSONSchemaProps, waiting: &str) -> JSONSchemaProps 
     serde_json::from_value(value).unwrap_or_else(|_| schema.clone())
 }
 
-/// `Ready=Unknown`: a tool that looks before the operator did must not think that all is well.
+/// Defaults to `Ready=Unknown`, so that tools do not treat an unreconciled object as healthy.
 fn first_status(waiting: &str) -> Value {
     json!({"conditions": [{
         "type": "Ready",
@@ -57,7 +58,7 @@ fn first_status(waiting: &str) -> Value {
 fn clean(value: &mut Value) {
     let Some(schema) = value.as_object_mut() else { return };
     schema.remove("title");
-    // A null is dropped by the API server before defaults are set, which is what a person means by it.
+    // The API server then prunes nulls before defaulting, as users expect.
     schema.remove("nullable");
     if schema.get("additionalProperties") == Some(&Value::Bool(false)) {
         schema.remove("additionalProperties");
@@ -87,7 +88,7 @@ fn clean_all(properties: &mut Map<String, Value>) {
     }
 }
 
-/// Joins the lines of a paragraph, as a source file wraps them; keeps empty lines.
+/// Unwraps hard-wrapped paragraphs, preserving blank lines.
 fn unwrap_lines(text: &str) -> String {
     let paragraphs = text.split("\n\n").map(|p| p.split_whitespace().collect::<Vec<_>>().join(" "));
     paragraphs.collect::<Vec<_>>().join("\n\n")

@@ -12,13 +12,14 @@ use crate::rules::{fixed, fixed_ref, workload_name};
 /// Port of the REST API, in the pods and in their Service.
 pub const PORT: u16 = 8081;
 
-/// Name of the Service of the SchemaRegistry `name`: clients in its namespace use `http://SERVICE:8081`.
+/// Returns the Service name for the SchemaRegistry `name`. Clients in its namespace use
+/// `http://SERVICE:8081`.
 #[must_use]
 pub fn service_name(name: &str) -> String {
     format!("{name}-registry")
 }
 
-/// What the schema registry should be.
+/// Desired state of the schema registry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, CustomResource, KubeSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[kube(
@@ -93,21 +94,22 @@ pub fn service_name(name: &str) -> String {
  other schemas; create another SchemaRegistry instead"))]
 #[kube(validation = Rule::new("size(self.metadata.name) <= 40").message("the name of a SchemaRegistry has at most 40 characters: the names of its pods and Services are derived from it"))]
 pub struct SchemaRegistrySpec {
-    /// Cluster that keeps the schemas.
+    /// Cluster that stores the schemas.
     pub cluster_ref: LocalRef,
-    /// Number of instances. All of them answer; one leads, and the others forward changes to it.
+    /// Number of instances. All serve requests, and followers forward writes to the leader.
     #[serde(default = "one")]
     #[schemars(range(min = 1, max = 100))]
     pub replicas: i32,
-    /// Configuration, by the keys of Confluent's registry. A change restarts the instances one at a time.
+    /// Configuration, using Confluent Schema Registry keys. Changes trigger a rolling restart.
     #[serde(default)]
     pub config: SchemaRegistryConfig,
-    /// Container image of the instances. Default: the image that the operator was installed with when the
-    /// instances were created; an upgrade of the operator does not change it and so restarts nothing.
+    /// Container image of the instances. Default: the operator's default image at the time they
+    /// were created, so upgrading the operator does not restart them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
-    /// CPU and memory of each instance. Default: 50m and 64Mi are requested, 512Mi is the limit.
+    /// CPU and memory of each instance. Default: requests of 50m and 64Mi, and a 512Mi memory
+    /// limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<Resources>,
     /// Labels, placement and other settings of the pods.
@@ -120,22 +122,25 @@ pub struct SchemaRegistrySpec {
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct SchemaRegistryConfig {
-    /// Topic that keeps the schemas. It is made if it is missing.
+    /// Topic that stores the schemas. Created if missing.
     #[serde(rename = "kafkastore.topic")]
     #[schemars(length(min = 1, max = 249), regex(pattern = r"^[a-zA-Z0-9._-]+$"))]
     pub topic: String,
-    /// Replicas of that topic if it has to be made. Default: 3, or the number of brokers if that is less.
+    /// Replication factor for creating the schemas topic. Default: 3, or the number of brokers if
+    /// lower.
     #[serde(
         rename = "kafkastore.topic.replication.factor",
         skip_serializing_if = "Option::is_none"
     )]
     #[schemars(with = "Option<i32>", range(min = 1, max = 32767))]
     pub replication_factor: Option<i16>,
-    /// Group in which the instances elect their leader. A second registry in a cluster needs its own topic and its own group.
+    /// Group in which the instances elect their leader. A second registry in a cluster needs its
+    /// own topic and its own group.
     #[serde(rename = "schema.registry.group.id")]
     #[schemars(length(min = 1, max = 249), regex(pattern = r"^[a-zA-Z0-9._-]+$"))]
     pub group_id: String,
-    /// Compatibility level until `PUT /config` sets one: `NONE`, `BACKWARD`, `FORWARD` or `FULL`, the last three also with `_TRANSITIVE`.
+    /// Compatibility level until `PUT /config` sets one: `NONE`, `BACKWARD`, `FORWARD` or `FULL`,
+    /// the last three also with `_TRANSITIVE`.
     #[serde(rename = "schema.compatibility.level")]
     #[schemars(regex(pattern = r"(?i)^(NONE|(BACKWARD|FORWARD|FULL)(_TRANSITIVE)?)$"))]
     pub compatibility: String,
@@ -152,11 +157,11 @@ impl Default for SchemaRegistryConfig {
     }
 }
 
-/// What the schema registry is.
+/// Observed state of the schema registry.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SchemaRegistryStatus {
-    /// The `metadata.generation` that this status speaks of.
+    /// The `metadata.generation` that this status reflects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// `Ready`, `Reconciling` and `Stalled`.
@@ -166,10 +171,10 @@ pub struct SchemaRegistryStatus {
     /// Address of the REST API inside Kubernetes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
-    /// Instances that exist.
+    /// Current number of instances.
     #[serde(default)]
     pub replicas: i32,
-    /// Instances that are ready.
+    /// Number of ready instances.
     #[serde(default)]
     pub ready_replicas: i32,
     /// Label selector of the instances' pods.

@@ -11,24 +11,23 @@ use crate::condition::Condition;
 use crate::config;
 use crate::rules::{fixed, fixed_ref, fixed_text};
 
-/// Most partitions that one topic may have.
+/// Maximum number of partitions per topic.
 pub const MAX_PARTITIONS: i32 = 100_000;
 
-/// Topics that a cluster makes and looks after itself, each with the broker config that says how many replicas it has.
+/// Broker-managed internal topics and their replication factor configs.
 pub const CLUSTER_TOPICS: [(&str, &str); 2] = [
-    // What consumer groups have committed.
     ("__consumer_offsets", "offsets.topic.replication.factor"),
-    // How far transactions are.
     ("__transaction_state", "transaction.state.log.replication.factor"),
 ];
 
-/// The broker config that says how many replicas a topic of [`CLUSTER_TOPICS`] has; `None` for any other topic.
+/// Returns the replication factor config of a topic in [`CLUSTER_TOPICS`], or `None` for other
+/// topics.
 #[must_use]
 pub fn cluster_topic_config(topic: &str) -> Option<&'static str> {
     CLUSTER_TOPICS.iter().find(|(name, _)| *name == topic).map(|(_, config)| *config)
 }
 
-/// What the topic should be.
+/// Desired state of the topic.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, CustomResource, KubeSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[kube(
@@ -92,24 +91,25 @@ pub fn cluster_topic_config(topic: &str) -> Option<&'static str> {
 pub struct TopicSpec {
     /// Cluster that holds the topic.
     pub cluster_ref: LocalRef,
-    /// Name of the topic in Kafka, where it cannot be a Kubernetes name. Default: the object's name.
+    /// Kafka topic name, for names that are not valid in Kubernetes. Default: the object's name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 249), regex(pattern = r"^[a-zA-Z0-9._-]+$"))]
     #[x_kube(validation = Rule::new("self != '.' && self != '..'").message("topicName cannot be '.' or '..'"))]
     pub topic_name: Option<String>,
-    /// Number of partitions. It may grow; records with the same key may then go to another partition than
-    /// before. Once the topic exists it cannot be reduced.
+    /// Number of partitions. It cannot be reduced once the topic exists. Increasing it can change
+    /// which partition a key maps to.
     #[serde(default = "one")]
     #[schemars(range(min = 1, max = 100_000))]
     pub partitions: i32,
-    /// Number of replicas of each partition. Default: the cluster's `default.replication.factor` when the topic is created;
-    /// where that is more by now, as after a cluster has grown, the message of `Ready` says so. It may change: replicas
-    /// are added where their brokers and racks are fewest, or those taken away that are missed least; leaders stay.
+    /// Replication factor. Default: the cluster's `default.replication.factor` when the topic is
+    /// created. If that default later increases, the `Ready` message reports it. Changing this
+    /// field adds replicas on the least used brokers and racks, or removes the least needed ones.
+    /// Leaders do not change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1000))]
     pub replicas: Option<i32>,
-    /// Topic configuration, by Kafka's keys, such as `retention.ms` or `cleanup.policy`. A key that is taken
-    /// away goes back to the cluster's default.
+    /// Kafka topic configuration, such as `retention.ms` or `cleanup.policy`. Removing a key
+    /// restores the cluster default.
     #[serde(
         default,
         skip_serializing_if = "BTreeMap::is_empty",
@@ -117,25 +117,25 @@ pub struct TopicSpec {
     )]
     #[schemars(schema_with = "config::schema")]
     pub config: BTreeMap<String, String>,
-    /// What happens to the topic and its records when this object is deleted: `retain` leaves them, `delete`
-    /// removes them 20 seconds later, unless another Topic object names the same topic by then.
+    /// Policy applied when this object is deleted. `retain` keeps the topic. `delete` deletes the
+    /// topic and its records after 20 seconds, unless another Topic object references it by then.
     #[serde(default)]
     pub deletion_policy: DeletionPolicy,
 }
 
-/// Kafka's keys for which records go: those past their time or size (`delete`), or those with a newer one of their key (`compact`).
+/// Topic configs that control retention and compaction.
 const CLEANUP: [&str; 3] = ["cleanup.policy", "retention.ms", "retention.bytes"];
 
 impl TopicSpec {
-    /// Those settings of a topic that decide which records go and that `config` does not name, as `key=value`. A topic that an object
-    /// takes over may be another program's, such as a changelog, and to clear one of these may be to lose records.
+    /// Returns the topic's cleanup settings that `config` omits, as `key=value`. An adopted topic
+    /// may belong to another program, such as a changelog, and clearing them could lose records.
     pub fn unnamed_cleanup(&self, found: &BTreeMap<String, String>) -> Vec<String> {
         let unnamed = CLEANUP.into_iter().filter(|key| !self.config.contains_key(*key));
         unnamed.filter_map(|key| Some(format!("{key}={}", found.get(key)?))).collect()
     }
 }
 
-/// What happens to what an object stands for when the object is deleted.
+/// Whether deleting an object also deletes the resource it manages.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum DeletionPolicy {
@@ -144,11 +144,11 @@ pub enum DeletionPolicy {
     Delete,
 }
 
-/// What the topic is.
+/// Observed state of the topic.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TopicStatus {
-    /// The `metadata.generation` that this status speaks of.
+    /// The `metadata.generation` that this status reflects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// `Ready`, `Reconciling` and `Stalled`.
@@ -158,36 +158,36 @@ pub struct TopicStatus {
     /// Name of the topic in Kafka.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub topic_name: Option<String>,
-    /// Kafka's id of the topic.
+    /// Kafka topic ID.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub topic_id: Option<String>,
-    /// Partitions that the topic has.
+    /// Current number of partitions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub partitions: Option<i32>,
-    /// Replicas that each partition has.
+    /// Current replication factor.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas: Option<i32>,
-    /// How far a change of the number of replicas is.
+    /// Progress of a replication factor change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reassignment: Option<TopicReassignment>,
 }
 
-/// How far a change of the number of replicas is.
+/// Progress of a replication factor change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TopicReassignment {
-    /// Replicas that each partition is to have.
+    /// Target replication factor.
     pub replicas: i32,
-    /// Partitions that do not have them yet.
+    /// Number of partitions remaining.
     pub partitions_left: i64,
-    /// Those of them that are being moved.
+    /// Number of partitions currently moving.
     pub partitions_moving: i64,
-    /// Bytes that have still to be copied, at most.
+    /// Upper bound on the bytes remaining to copy.
     pub bytes_left: i64,
 }
 
 impl Topic {
-    /// Name of the topic in Kafka.
+    /// Returns the Kafka topic name.
     #[must_use]
     pub fn kafka_name(&self) -> &str {
         match (&self.spec.topic_name, &self.metadata.name) {

@@ -1,6 +1,7 @@
-//! `User`: a principal, what it may do and how much.
+//! `User`: a principal with its ACLs and quotas.
 //!
-//! [`resource`] is the kind. [`User`], [`UserSpec`], [`UserStatus`] and [`Authentication`] of this module itself are those of release 0.1.
+//! [`resource`] defines the current types. [`User`], [`UserSpec`], [`UserStatus`] and
+//! [`Authentication`] in this module are the release 0.1 types.
 
 pub mod access;
 pub(crate) mod kind;
@@ -12,7 +13,7 @@ use serde::{Deserialize, Serialize};
 #[allow(deprecated)]
 pub use crate::compat::user::{Authentication, User, UserSpec, UserStatus};
 
-/// Mechanisms of authentication.
+/// Authentication mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 pub enum AuthenticationType {
     #[serde(rename = "scram-sha-512")]
@@ -23,32 +24,32 @@ pub enum AuthenticationType {
     Tls,
 }
 
-/// One rule of access.
+/// An ACL rule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct Acl {
-    /// What the rule is about.
+    /// Resource that the rule applies to.
     pub resource: AclResource,
-    /// What the rule is about doing, in Kafka's words.
+    /// Kafka operations that the rule applies to.
     #[schemars(length(min = 1, max = 16))]
     pub operations: Vec<AclOperation>,
     /// Whether the rule allows or denies.
     #[serde(default)]
     pub permission: AclPermission,
-    /// Host that the rule is about. Default: every host.
+    /// Client host that the rule applies to. Default: all hosts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub host: Option<String>,
 }
 
-/// What a rule of access is about.
+/// The resource pattern of an ACL rule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct AclResource {
     /// Kind of resource.
     #[serde(rename = "type")]
     pub type_: AclResourceType,
-    /// Name or prefix; `*` means every one. Not used for `cluster`.
+    /// Resource name or prefix. `*` matches all names. Not used for `cluster`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 249))]
     pub name: Option<String>,
@@ -57,7 +58,7 @@ pub struct AclResource {
     pub pattern_type: PatternType,
 }
 
-/// Kinds of resources that a rule of access may be about.
+/// ACL resource type.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
 )]
@@ -87,7 +88,7 @@ pub enum AclPermission {
     Deny,
 }
 
-/// Kafka's operations.
+/// Kafka ACL operation.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
 )]
@@ -105,23 +106,23 @@ pub enum AclOperation {
     IdempotentWrite,
 }
 
-/// How much a user may use, for each broker.
+/// Per-broker quotas of a user.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct Quotas {
-    /// Bytes a second that the user may produce.
+    /// Produce quota in bytes per second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub producer_byte_rate: Option<i64>,
-    /// Bytes a second that the user may fetch.
+    /// Fetch quota in bytes per second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub consumer_byte_rate: Option<i64>,
-    /// Per cent of the broker's threads that the user's requests may take.
+    /// Percentage of broker thread time that the user's requests may use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub request_percentage: Option<i64>,
-    /// Partitions a second that the user may create or delete.
+    /// Partitions that the user may create or delete per second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub controller_mutation_rate: Option<i64>,

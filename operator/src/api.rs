@@ -1,4 +1,4 @@
-//! Talking to the Kubernetes API: server-side apply, and what a failure means.
+//! Kubernetes API helpers: server-side apply and error classification.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -18,18 +18,17 @@ use serde_json::json;
 
 use crate::verdict::Verdict;
 
-/// Objects that one list may return.
+/// Maximum number of objects in a list response.
 const LIST_LIMIT: u32 = 1000;
-/// Objects that one answer may hold where all are asked for.
+/// Page size for paginated lists.
 const PAGE: u32 = 500;
 
 /// A request to the Kubernetes API failed.
 #[derive(Debug, thiserror::Error)]
 #[error("failed to {doing}: {}", describe(source))]
 pub(crate) struct ApiFailure {
-    /// What was being done, as `apply StatefulSet demo-0`.
+    /// The failed operation, such as `apply StatefulSet demo-0`.
     pub(crate) doing: String,
-    /// What the client says.
     #[source]
     pub(crate) source: kube::Error,
 }
@@ -39,27 +38,27 @@ impl ApiFailure {
         Self { doing: doing.into(), source }
     }
 
-    /// Whether the API server understood and refused: trying the same again cannot help.
+    /// Returns whether the API server rejected the request, so that retrying cannot help.
     pub(crate) fn is_refusal(&self) -> bool {
         matches!(&self.source, kube::Error::Api(status) if matches!(status.code, 400 | 403 | 422))
     }
 
-    /// Whether the API server understood and found a field that cannot be so.
+    /// Returns whether the API server reported an invalid field.
     pub(crate) fn is_invalid(&self) -> bool {
         matches!(&self.source, kube::Error::Api(status) if status.code == 422)
     }
 
-    /// Whether the API server answered at all.
+    /// Returns whether the API server responded.
     pub(crate) fn is_answer(&self) -> bool {
         matches!(&self.source, kube::Error::Api(_))
     }
 
-    /// What a person should read.
+    /// Returns a user-facing message.
     pub(crate) fn describe(&self) -> String {
         format!("failed to {}: {}", self.doing, describe(&self.source))
     }
 
-    /// What it means for the object that the request was made for.
+    /// Converts the failure to a verdict for the reconciled object.
     pub(crate) fn verdict(&self) -> Verdict {
         if self.is_refusal() {
             Verdict::stalled(Reason::ApiError, self.describe())
@@ -94,7 +93,7 @@ pub(crate) fn is_deleted<K: Resource>(object: &K) -> bool {
     object.meta().deletion_timestamp.is_some()
 }
 
-/// Creates or changes an object by server-side apply; what other managers set stays.
+/// Creates or updates an object with server-side apply, preserving other managers' fields.
 pub(crate) async fn apply<K>(client: &Client, manager: &str, object: &K) -> Result<K, ApiFailure>
 where
     K: Namespaced + Serialize,
@@ -107,7 +106,7 @@ where
     result.map_err(|e| ApiFailure::new(format!("apply {} {name}", K::kind(&())), e))
 }
 
-/// [`apply`] of several objects, in order. One that is refused keeps back no other; gives each that failed, and why.
+/// Calls [`apply`] for each object in order, continuing after rejections. Returns the failures.
 pub(crate) async fn apply_each<'a, K>(
     client: &Client,
     manager: &str,
@@ -122,14 +121,14 @@ where
         let is_answer = failure.is_answer();
         failed.push((object, failure));
         if !is_answer {
-            // Each of the others would be waited for as long.
+            // The remaining requests would time out too.
             break;
         }
     }
     failed
 }
 
-/// [`apply_each`]; gives the first failure.
+/// Like [`apply_each`], but returns only the first failure.
 pub(crate) async fn apply_all<K>(
     client: &Client,
     manager: &str,
@@ -153,7 +152,7 @@ pub(crate) async fn get<K: Namespaced>(
     result.map_err(|e| ApiFailure::new(format!("read {} {name}", K::kind(&())), e))
 }
 
-/// [`get`] of an object that need not read as its kind.
+/// Like [`get`], but tolerates objects that fail to deserialize.
 pub(crate) async fn get_any<K: Namespaced>(
     client: &Client,
     namespace: &str,
@@ -163,7 +162,7 @@ pub(crate) async fn get_any<K: Namespaced>(
     result.map_err(|e| ApiFailure::new(format!("read {} {name}", K::kind(&())), e))
 }
 
-/// Shows all objects of a namespace, as the API server has them now, also those that do not read as their kind.
+/// Visits all live objects in a namespace, including those that fail to deserialize.
 pub(crate) async fn each<K: Namespaced>(
     client: &Client,
     namespace: &str,
@@ -186,7 +185,7 @@ fn any<K: Namespaced>(client: &Client, namespace: &str) -> Api<DynamicObject> {
     Api::namespaced_with(client.clone(), namespace, &ApiResource::erase::<K>(&()))
 }
 
-/// Creates an object. One that is there already is an error: nothing is overwritten.
+/// Creates an object. Fails if it already exists.
 pub(crate) async fn create<K>(client: &Client, manager: &str, object: &K) -> Result<K, ApiFailure>
 where
     K: Namespaced + Serialize,
@@ -198,7 +197,7 @@ where
     result.map_err(|e| ApiFailure::new(format!("create {} {name}", K::kind(&())), e))
 }
 
-/// Writes an object that was read and changed. It fails if somebody else has changed, deleted or replaced the object since.
+/// Updates an object. Fails if it was changed, deleted or replaced since it was read.
 pub(crate) async fn replace<K>(client: &Client, manager: &str, object: &K) -> Result<K, ApiFailure>
 where
     K: Namespaced + Serialize,
@@ -210,12 +209,12 @@ where
     result.map_err(|e| ApiFailure::new(format!("change {} {name}", K::kind(&())), e))
 }
 
-/// Deletes exactly this object, not another of its name; one that is gone is deleted already.
+/// Deletes an object with a UID precondition. Succeeds if it is already gone.
 pub(crate) async fn delete<K: Namespaced>(client: &Client, object: &K) -> Result<(), ApiFailure> {
     delete_if(client, object, this(object), DeleteParams::background()).await
 }
 
-/// [`delete`] that leaves what the object owns, as `kubectl delete --cascade=orphan` does.
+/// Like [`delete`], but orphans dependents, as `kubectl delete --cascade=orphan` does.
 pub(crate) async fn delete_without_dependents<K: Namespaced>(
     client: &Client,
     object: &K,
@@ -223,7 +222,7 @@ pub(crate) async fn delete_without_dependents<K: Namespaced>(
     delete_if(client, object, this(object), DeleteParams::orphan()).await
 }
 
-/// That it is this object, and not another of its name.
+/// Returns a precondition on the object's UID.
 fn this<K: Namespaced>(object: &K) -> Preconditions {
     Preconditions { uid: object.uid(), resource_version: None }
 }
@@ -273,7 +272,8 @@ pub(crate) async fn annotate<K: Namespaced>(
     set_metadata(client, object, "annotate", json!({"annotations": {key: value}})).await
 }
 
-/// Changes keys of exactly this ConfigMap; `None` takes one away. Gives it as it is then; one that is gone is left alone.
+/// Patches keys of this exact ConfigMap and returns the result. `None` removes a key. Ignores a
+/// deleted ConfigMap.
 pub(crate) async fn set_data(
     client: &Client,
     config_map: &ConfigMap,
@@ -293,7 +293,7 @@ pub(crate) async fn set_data(
     }
 }
 
-/// Makes an object go with its owner, and with nobody else.
+/// Sets an object's sole owner, for garbage collection.
 pub(crate) async fn own<K: Namespaced>(
     client: &Client,
     object: &K,
@@ -311,7 +311,7 @@ async fn set_metadata<K: Namespaced>(
     merge(client, object, doing, json!({"metadata": metadata})).await
 }
 
-/// Changes fields of an object; a null takes one away. One that is gone is left alone.
+/// Applies a merge patch, in which null removes a field. Ignores a deleted object.
 pub(crate) async fn merge<K: Namespaced>(
     client: &Client,
     object: &K,
@@ -327,7 +327,7 @@ pub(crate) async fn merge<K: Namespaced>(
     }
 }
 
-/// Lists the objects of a namespace that carry labels.
+/// Lists the objects in a namespace that match the labels.
 pub(crate) async fn list<K: Namespaced>(
     client: &Client,
     namespace: &str,
@@ -341,7 +341,7 @@ pub(crate) async fn list<K: Namespaced>(
         .map_err(|e| ApiFailure::new(format!("list {} with {labels}", K::kind(&())), e))
 }
 
-/// Writes an object's status, by server-side apply under a manager of its own.
+/// Writes an object's status using server-side apply with a dedicated field manager.
 pub(crate) async fn apply_status<K, S>(
     client: &Client,
     manager: &str,
@@ -356,7 +356,7 @@ where
     apply_status_by_name::<K, S>(client, manager, &namespace, &object.name_any(), status).await
 }
 
-/// [`apply_status`] of an object that may not even be readable.
+/// Like [`apply_status`], for an object that may fail to deserialize.
 pub(crate) async fn apply_status_by_name<K, S>(
     client: &Client,
     manager: &str,
@@ -368,7 +368,7 @@ where
     K: Namespaced,
     S: Serialize,
 {
-    // A dynamic object: the answer need not read as the kind.
+    // Use a dynamic object, since the response may fail to deserialize.
     let api = any::<K>(client, namespace);
     let patch = json!({
         "apiVersion": K::api_version(&()),
@@ -379,7 +379,7 @@ where
     let params = PatchParams::apply(&format!("{manager}-status")).force();
     match api.patch_status(name, &params, &Patch::Apply(&patch)).await {
         Ok(_) => Ok(()),
-        // Deleted in the meantime: nobody will read it.
+        // The object was deleted concurrently.
         Err(kube::Error::Api(e)) if e.code == 404 => Ok(()),
         Err(e) => Err(ApiFailure::new(format!("write the status of {} {name}", K::kind(&())), e)),
     }

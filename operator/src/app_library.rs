@@ -1,4 +1,4 @@
-//! What the operator asks of the Streams library, which it does not link: it knows no topologies.
+//! The operator's interface to the Streams library, which it does not link.
 
 use client::{Admin, ClientError};
 use futures_util::future::BoxFuture;
@@ -6,16 +6,16 @@ use serde_json::Value;
 
 use crate::config::AppProblem;
 
-/// What only the Streams library knows of an application. Specs are given as JSON.
+/// Topology-aware operations on an application. Specs are passed as JSON.
 pub trait AppLibrary: Sync {
-    /// A sentence for each part of the running version's state that the edited one abandons or begins anew.
+    /// Describes each part of the running state that the edit abandons or reinitializes.
     ///
     /// # Errors
-    /// The steps that would misread their state.
+    /// If any steps would misread their state.
     fn check_edit(&self, running: &Value, edited: &Value) -> Result<Vec<String>, Vec<AppProblem>>;
 
-    /// Why workers would refuse the numbers of partitions that the application's topics have; empty if they would not. Its internal topics
-    /// count only with `keeps_state`.
+    /// Returns the partition count problems that workers would reject. Checks internal topics only
+    /// with `keeps_state`.
     fn check_partitions<'a>(
         &'a self,
         admin: &'a Admin,
@@ -24,7 +24,7 @@ pub trait AppLibrary: Sync {
         keeps_state: bool,
     ) -> BoxFuture<'a, Result<Vec<AppProblem>, ClientError>>;
 
-    /// Deletes the internal topics of these versions of an application, and its offsets. It may be repeated.
+    /// Deletes the application's offsets and the internal topics of these versions. Idempotent.
     fn reset<'a>(
         &'a self,
         admin: &'a Admin,
@@ -33,14 +33,14 @@ pub trait AppLibrary: Sync {
     ) -> BoxFuture<'a, Result<(), ResetFailure>>;
 }
 
-/// Why an application was not reset.
+/// An error resetting an application.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ResetFailure {
-    /// It may work later: the group still has members, or no broker answers.
+    /// A retriable error: the group still has members, or no broker responds.
     #[error("{0}")]
     Later(String),
-    /// Somebody must change something.
+    /// An error that requires user action.
     #[error("{0}")]
     Refused(String),
 }

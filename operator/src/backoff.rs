@@ -1,22 +1,23 @@
-//! How long to wait before a failed object is tried again: longer after each failure, for each object apart.
+//! Per-object exponential backoff for failed reconciles.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// First wait.
+/// Initial delay.
 const BASE: Duration = Duration::from_millis(500);
-/// Longest wait.
+/// Maximum delay.
 const MAX: Duration = Duration::from_secs(60);
-/// Objects remembered at once; one past it is tried again after the first wait.
+/// Maximum number of tracked objects. Others retry with the initial delay.
 const MAX_OBJECTS: usize = 100_000;
 
-/// Failures in a row of each object, by its UID.
+/// Consecutive failures by object UID.
 #[derive(Debug, Default)]
 pub(crate) struct Backoff(Mutex<HashMap<String, u32>>);
 
 impl Backoff {
-    /// Counts a failure. Returns the failures in a row and the wait, with up to a quarter of jitter.
+    /// Records a failure. Returns the consecutive failure count and the delay, with up to 25%
+    /// jitter.
     pub(crate) fn failed(&self, uid: &str) -> (u32, Duration) {
         let failures = self.count(uid);
         let wait = backoff::Backoff::new(BASE, MAX).delay(failures - 1);
@@ -40,7 +41,7 @@ impl Backoff {
         1
     }
 
-    /// A panic elsewhere leaves at worst a wrong count behind.
+    /// Ignores poisoning, which at worst leaves a wrong count.
     fn lock(&self) -> MutexGuard<'_, HashMap<String, u32>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -51,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waits_grow_to_a_limit_and_are_forgotten() {
+    fn delay_grows_to_limit_and_resets() {
         let backoff = Backoff::default();
         let (_, first) = backoff.failed("a");
         let (_, second) = backoff.failed("a");

@@ -1,5 +1,5 @@
-//! Why a pod or its volume does not come: a quota, a storage class that does not exist, an admission webhook. Kubernetes' controllers say it
-//! in Events of the StatefulSet or of the PersistentVolumeClaim, and nowhere else.
+//! Diagnoses missing pods and volumes. Causes such as quotas, missing storage classes and admission
+//! webhooks appear only in Events of the StatefulSet or PersistentVolumeClaim.
 
 use crds::Reason;
 use k8s_openapi::api::core::v1::{Event, Pod};
@@ -11,12 +11,12 @@ use crate::context::Context;
 use crate::verdict::Verdict;
 use crate::workload::is_unplaced;
 
-/// How old what a controller said may be. One that fails for long tries again every quarter of an hour.
+/// Maximum Event age. Persistently failing controllers retry about every 15 minutes.
 const RECENT: SignedDuration = SignedDuration::from_mins(20);
-/// Events that are looked through.
+/// Maximum number of Events to read.
 const MOST: u32 = 100;
 
-/// An object whose Events may say why.
+/// An object whose Events may contain the cause.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Suspect {
     kind: &'static str,
@@ -24,12 +24,12 @@ pub(crate) struct Suspect {
 }
 
 impl Suspect {
-    /// A StatefulSet that has not made one of its pods.
+    /// A StatefulSet that has not created one of its pods.
     pub(crate) fn stateful_set(name: &str) -> Self {
         Self { kind: "StatefulSet", name: name.to_owned() }
     }
 
-    /// Whom to ask about a pod that should be there: its StatefulSet if there is none, its claim if it has no node.
+    /// Selects the StatefulSet if the pod is missing, or the claim if it is unscheduled.
     pub(crate) fn of(pod: Option<&Pod>, set: &str, claim: &str) -> Option<Self> {
         match pod {
             None => Some(Self::stateful_set(set)),
@@ -41,7 +41,7 @@ impl Suspect {
     }
 }
 
-/// Adds the cause to a verdict that only says which pod is waited for.
+/// Adds the root cause to a verdict about a pending pod.
 pub(crate) async fn explain(
     ctx: &Context,
     namespace: &str,
@@ -58,7 +58,7 @@ pub(crate) async fn explain(
         }
         Ok(None) => verdict,
         Err(error) => {
-            // An older chart does not give the right to read them.
+            // Older charts do not grant permission to read Events.
             tracing::debug!(namespace, ?suspect, %error, "failed to read events");
             verdict
         }
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_warning_counts_while_it_is_recent() {
+    fn uses_newest_recent_warning() {
         let events =
             || vec![event("2026-01-01T00:05:00Z", "new"), event("2026-01-01T00:00:00Z", "old")];
         let said = |now: &str| latest(events(), now.parse().unwrap());

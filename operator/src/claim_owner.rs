@@ -1,5 +1,5 @@
-//! Whose a volume is. Names of volumes are made of names of objects, so that those of two kinds can meet: broker 0 of Cluster `x-connect`
-//! and worker 0 of Connect `x` would both have `data-x-connect-0`. Whoever made the volume has it.
+//! Ownership of volume claims, whose names can collide across kinds. Broker 0 of Cluster
+//! `x-connect` and worker 0 of Connect `x` both use `data-x-connect-0`. The creator owns the claim.
 
 use crds::Reason;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
@@ -8,15 +8,15 @@ use kube::ResourceExt as _;
 use crate::verdict::Verdict;
 use crate::{cluster, connect};
 
-/// Kinds whose volumes may have the same names, by the keys of their labels.
+/// Kinds whose claim names can collide, with their owner label keys.
 const KINDS: [(&str, &str); 2] = [(cluster::OWNER_KEY, "Cluster"), (connect::OWNER_KEY, "Connect")];
 
-/// Whether a claim belongs to an object of another kind than the one with this label.
+/// Returns whether a claim is owned by a kind other than that of `own_key`.
 pub(crate) fn is_of_another_kind(claim: &PersistentVolumeClaim, own_key: &str) -> bool {
     owner(claim, own_key).is_some()
 }
 
-/// Why an object of the kind with this label cannot have a claim that belongs to one of another kind.
+/// Returns a conflict verdict if another kind owns the claim.
 pub(crate) fn refusal(claim: &PersistentVolumeClaim, own_key: &str) -> Option<Verdict> {
     let (kind, owner) = owner(claim, own_key)?;
     let claim = claim.name_any();
@@ -32,7 +32,7 @@ fn owner<'a>(
     own_key: &str,
 ) -> Option<(&'static str, &'a String)> {
     let labels = claim.labels();
-    // Releases that did not look gave a claim the labels of both; these go on.
+    // Older releases could apply both labels. Keep accepting such claims.
     if labels.contains_key(own_key) {
         return None;
     }
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_claim_belongs_to_whoever_labelled_it_first() {
+    fn first_labeler_owns_claim() {
         for (keys, is_another) in [
             (&[][..], false),
             (&[cluster::OWNER_KEY], false),

@@ -1,4 +1,4 @@
-//! What the operator is told when it starts.
+//! Operator configuration.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
@@ -11,34 +11,35 @@ pub(crate) const DEFAULT_HEALTH_PORT: u16 = 8080;
 pub(crate) const IMAGE_VARIABLE: &str = "VLTAVA_IMAGE";
 /// Environment variable with the operator's own namespace, where its lease lives.
 pub(crate) const NAMESPACE_VARIABLE: &str = "POD_NAMESPACE";
-/// Environment variable with the operator's own pod, which is its name as a leader.
+/// Environment variable with the operator's pod name, used as its leader election identity.
 pub(crate) const POD_VARIABLE: &str = "POD_NAME";
-/// Environment variable with the name of the webhook's Service, Secret and ValidatingWebhookConfiguration.
+/// Environment variable with the name of the webhook's Service, Secret and
+/// ValidatingWebhookConfiguration.
 pub(crate) const WEBHOOK_VARIABLE: &str = "WEBHOOK_NAME";
-/// Port of what the API server calls.
+/// Port of the admission webhook.
 pub(crate) const DEFAULT_WEBHOOK_PORT: u16 = 9443;
 /// Name of the lease.
 pub(crate) const LEASE_NAME: &str = "vltava-operator";
 
-/// What is wrong with a Streams application: where in its spec, and why.
+/// A validation error in a Streams application's spec.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AppProblem {
     /// Path in the spec, such as `pipelines[0].steps[1].filter.where`.
     pub path: String,
-    /// A sentence that says what to do.
+    /// An actionable description.
     pub message: String,
 }
 
-/// Checks a Streams application's spec, as JSON, without starting it. The operator itself knows no CEL.
+/// Validates a Streams application's JSON spec without starting it. The operator has no CEL engine.
 pub type AppCheck = fn(&serde_json::Value) -> Vec<AppProblem>;
 
-/// How the API server asks before it evicts a broker's pod.
+/// Configuration of the eviction webhook.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WebhookConfig {
-    /// Address of the port that it calls.
+    /// The webhook's listen address.
     pub listen: SocketAddr,
-    /// Name of the Service and of the Secret, in the operator's own namespace, and of the
-    /// ValidatingWebhookConfiguration. All three must be there.
+    /// Name of the Service and Secret in the operator's namespace, and of the
+    /// ValidatingWebhookConfiguration. All three must exist.
     pub name: String,
 }
 
@@ -49,27 +50,26 @@ pub struct OperatorConfig {
     pub namespace: Option<String>,
     /// Address of the operator's own HTTP port.
     pub health_listen: SocketAddr,
-    /// Image of brokers and workers whose object names none.
+    /// Default image of brokers and workers.
     pub image: String,
     /// Namespace of the lease.
     pub own_namespace: String,
-    /// Name of this operator among those that want to lead.
+    /// This operator's leader election identity.
     pub identity: String,
-    /// Whether to lead only while holding the lease; without it, exactly one operator may run.
+    /// Whether leader election is enabled. Without it, only one operator may run.
     pub leader_election: bool,
     /// The webhook for evictions; `None` leaves them to the PodDisruptionBudgets.
     pub webhook: Option<WebhookConfig>,
-    /// Refuses applications before a pod starts or restarts.
+    /// Validates applications before their pods start or restart.
     pub check_app: AppCheck,
-    /// For tests only: folder in which the operator notes where it has ended itself on purpose. `None`: it never does.
+    /// For tests: the directory that records triggered fail points. `None` disables them.
     pub fail_points: Option<PathBuf>,
 }
 
 impl OperatorConfig {
-    /// Settings from the environment that the chart makes (`VLTAVA_IMAGE`, `POD_NAMESPACE`, `POD_NAME`,
-    /// `WEBHOOK_NAME`), with defaults for an operator run by hand; `VLTAVA_FAIL_POINTS` is for tests. Applications are not
-    /// checked before they start; see
-    /// [`Self::with_check`].
+    /// Reads the chart's environment variables (`VLTAVA_IMAGE`, `POD_NAMESPACE`, `POD_NAME`,
+    /// `WEBHOOK_NAME`), with defaults for running manually. `VLTAVA_FAIL_POINTS` is for tests. Use
+    /// [`Self::with_check`] to validate applications.
     #[must_use]
     pub fn from_env() -> Self {
         let variable = |name: &str| std::env::var(name).ok().filter(|v| !v.is_empty());
@@ -90,7 +90,7 @@ impl OperatorConfig {
         }
     }
 
-    /// The same with a check of applications.
+    /// Sets the application validator.
     #[must_use]
     pub fn with_check(self, check_app: AppCheck) -> Self {
         Self { check_app, ..self }

@@ -7,23 +7,24 @@ use reqwest::{Client, Method, RequestBuilder, StatusCode};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-/// Longest error text that is taken from an answer, in characters.
+/// Maximum length of error text taken from a response, in characters.
 const MAX_ERROR_CHARS: usize = 400;
-/// Longest wait for a change of offsets. A worker waits up to 30 s for tasks to stop, and up to 10 s for a leader.
+/// Timeout for offset changes. A worker waits up to 30 s for tasks to stop and 10 s for a leader.
 const OFFSETS_TIMEOUT: Duration = Duration::from_secs(45);
-/// Longest wait for a restart. A worker looks for a leader for 10 s before it answers 409, and its last try to connect may take 5 s more.
+/// Timeout for restarts. A worker waits 10 s for a leader before returning 409, plus up to 5 s to
+/// connect.
 const RESTART_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A request to a worker failed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RestFailure {
-    /// The worker refused; trying the same again cannot help.
+    /// The worker rejected the request. Not retriable.
     #[error("{0}")]
     Refused(String),
-    /// No worker has taken it, and it may work later: no connection, or a rebalance (409).
+    /// The request was not processed and can be retried: no connection, or a rebalance (409).
     #[error("{0}")]
     NotTaken(String),
-    /// It may work later, or have worked: no answer, or an error of the worker's own.
+    /// The outcome is unknown: no response, or an internal worker error.
     #[error("{0}")]
     Later(String),
 }
@@ -59,12 +60,12 @@ pub(crate) struct TaskInfo {
     pub(crate) worker_id: Option<String>,
     #[serde(default)]
     pub(crate) trace: Option<String>,
-    /// What a task that runs waits for, or what a person should know of it; only of Vltava's workers.
+    /// A running task's status message. Only Vltava workers send it.
     #[serde(default)]
     pub(crate) message: Option<String>,
 }
 
-/// One of `GET /connectors?expand=info`.
+/// An entry of `GET /connectors?expand=info`.
 #[derive(Debug, Deserialize)]
 struct Listed {
     info: Option<ListedInfo>,
@@ -72,7 +73,7 @@ struct Listed {
 
 #[derive(Debug, Deserialize)]
 struct ListedInfo {
-    /// A person may have written values that are no text.
+    /// Users may have stored non-string values.
     config: BTreeMap<String, serde_json::Value>,
 }
 
@@ -95,13 +96,13 @@ struct NewConnector<'a> {
     initial_state: &'a str,
 }
 
-/// The API of all Connects; `url` says which.
+/// A REST client for any Connect, selected by `url`.
 #[derive(Clone, Debug)]
 pub(crate) struct ConnectRest {
     plain: Client,
-    /// With the operator's certificate.
+    /// A client with the operator's certificate.
     https: Option<Client>,
-    /// Whether no worker takes plain requests any more, so that none is sent.
+    /// Whether all workers require TLS, so that plaintext is never tried.
     is_https_only: bool,
 }
 
@@ -110,12 +111,13 @@ impl ConnectRest {
         Self { plain: client, https: None, is_https_only: false }
     }
 
-    /// For workers that may ask for a login. While only some of them do, a request goes over TLS once a worker has asked for that.
+    /// Adds TLS credentials. While only some workers require them, requests upgrade to TLS on
+    /// demand.
     pub(crate) fn with_login(&self, https: Option<Client>, is_https_only: bool) -> Self {
         Self { plain: self.plain.clone(), https, is_https_only }
     }
 
-    /// Whether workers answer, and their version.
+    /// Returns the workers' version.
     pub(crate) async fn worker(&self, url: &str) -> Result<WorkerInfo, RestFailure> {
         let found = self.read(self.request(Method::GET, url, "/")).await?;
         found.ok_or_else(|| RestFailure::Later("the worker's root is missing".to_owned()))
@@ -222,12 +224,12 @@ impl ConnectRest {
         self.order(request.timeout(OFFSETS_TIMEOUT)).await
     }
 
-    /// Deletes a connector; one that does not exist is deleted already.
+    /// Deletes a connector. Succeeds if it does not exist.
     pub(crate) async fn delete(&self, url: &str, name: &str) -> Result<(), RestFailure> {
         self.delete_path(url, &format!("/connectors/{name}")).await
     }
 
-    /// [`Self::delete`] that a worker refuses unless it is the leader.
+    /// Like [`Self::delete`], but only the leader accepts it.
     pub(crate) async fn delete_if_leader(&self, url: &str, name: &str) -> Result<(), RestFailure> {
         self.delete_path(url, &format!("/connectors/{name}?forward=false")).await
     }
@@ -301,7 +303,7 @@ async fn check(answer: reqwest::Response) -> Result<reqwest::Response, RestFailu
     })
 }
 
-/// The innermost cause: what a person can act upon.
+/// Returns the root cause, which is the actionable part.
 fn plain(error: &reqwest::Error) -> String {
     let mut cause: &dyn std::error::Error = error;
     while let Some(inner) = cause.source() {

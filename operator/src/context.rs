@@ -1,4 +1,4 @@
-//! What every reconcile may use.
+//! State shared by all reconcilers.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,10 +20,10 @@ use crate::metrics::Metrics;
 use crate::tenure::Tenure;
 use crate::topic::{Creations, Others, RecentClusters, TopicCache};
 
-/// Longest wait for an answer of a worker's HTTP port.
+/// Timeout for HTTP requests to workers.
 pub(crate) const HTTP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What every reconcile may use.
+/// State shared by all reconcilers.
 pub(crate) struct Context {
     pub(crate) client: Client,
     pub(crate) config: OperatorConfig,
@@ -40,7 +40,7 @@ pub(crate) struct Context {
     pub(crate) others: Others,
     pub(crate) creations: Creations,
     pub(crate) recent_clusters: RecentClusters,
-    /// Without it, edits of applications are not compared with their state, and none is reset.
+    /// Without this, application edits are not checked against their state and resets are disabled.
     pub(crate) apps: Option<&'static dyn AppLibrary>,
 }
 
@@ -76,8 +76,7 @@ impl Context {
         })
     }
 
-    /// The HTTP client for the brokers and workers of a cluster that has an authority: it trusts that, and presents the operator's
-    /// certificate.
+    /// Returns an HTTPS client that trusts a cluster's CA and presents the operator's certificate.
     pub(crate) async fn https(
         &self,
         cluster: &Cluster,
@@ -87,11 +86,11 @@ impl Context {
         Ok(self.kafka.https(&address))
     }
 
-    /// Whether this operator still looks after the objects of a namespace: asked right before something is restarted, moved or
-    /// deleted. If not, what to say.
+    /// Checks that this operator still manages a namespace. Called right before any restart, move
+    /// or deletion. The inner error gives the reason if not.
     ///
     /// # Errors
-    /// If nobody can say: then it may not act either.
+    /// If the check fails. The operator must not act then either.
     pub(crate) async fn may_act(&self, namespace: &str) -> Result<Result<(), String>, ApiFailure> {
         if !self.tenure.holds_now().await? {
             return Ok(Err("another operator is now the leader".to_owned()));

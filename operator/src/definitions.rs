@@ -1,4 +1,4 @@
-//! Whether the API server knows a kind. A watch of a kind that it does not know only logs its failures.
+//! Checks that CRDs are installed, since a watch on an unknown kind only logs errors.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use kube::api::ListParams;
 use crate::api::Namespaced;
 use crate::watches::Scope;
 
-/// When to ask again for a definition that is missing.
+/// Retry interval for a missing CRD.
 const RETRY: Duration = Duration::from_secs(10);
 
 /// Fails if objects of this kind cannot be listed.
@@ -15,8 +15,8 @@ pub(crate) async fn check<K: Namespaced>(scope: &Scope) -> Result<(), Box<kube::
     scope.api::<K>().list(&ListParams::default().limit(1)).await.map(drop).map_err(Box::new)
 }
 
-/// Waits for a kind that earlier releases did not have: where people install the definitions and the operator's rights themselves, the
-/// operator may be upgraded first.
+/// Waits for a CRD added in a later release, since manually managed CRDs and RBAC may be upgraded
+/// after the operator.
 pub(crate) async fn wait_for<K: Namespaced>(scope: &Scope) {
     let Err(error) = check::<K>(scope).await else { return };
     tracing::warn!(

@@ -1,7 +1,7 @@
 //! Publishes Events, each with its own note.
 //!
-//! kube's [`Recorder`] counts an Event with the same reason as a repetition of the first, within some minutes, and the new note is lost. So each
-//! note of an object has its own recorder: only what is said again is a repetition.
+//! kube's [`Recorder`] merges recent Events with the same reason and drops the new note. Using one
+//! recorder per object and note merges only true repeats.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
@@ -11,9 +11,10 @@ use k8s_openapi::api::core::v1::ObjectReference;
 use kube::Client;
 use kube::runtime::events::{Event, EventType, Recorder, Reporter};
 
-/// Notes remembered at once. One that has been forgotten becomes a new Event.
+/// Maximum number of remembered notes. A forgotten note becomes a new Event.
 const MAX_NOTES: usize = 1_000;
-/// Most Events of Topics in [`WINDOW`] that are no warnings. Thousands may become ready at once, and their statuses say it too.
+/// Maximum number of normal Topic Events per [`WINDOW`]. Thousands of Topics may become ready
+/// together, which their statuses also show.
 const MAX_OF_TOPICS: u32 = 100;
 const WINDOW: Duration = Duration::from_secs(60);
 
@@ -25,7 +26,7 @@ pub(crate) struct Events {
     client: Client,
     reporter: Reporter,
     recorders: Mutex<HashMap<Said, Recorder>>,
-    /// When the window began, and the Events of Topics since.
+    /// The window's start and its Topic Event count.
     of_topics: Mutex<(Instant, u32)>,
 }
 
@@ -54,7 +55,7 @@ impl Events {
         self.recorder(said).publish(event, object).await
     }
 
-    /// Counts an Event of a Topic, and says whether it may be published.
+    /// Counts a Topic Event and returns whether it is within the rate limit.
     fn has_room(&self) -> bool {
         let mut window = self.of_topics.lock().unwrap_or_else(PoisonError::into_inner);
         if window.0.elapsed() >= WINDOW {
@@ -65,7 +66,7 @@ impl Events {
     }
 
     fn recorder(&self, said: Said) -> Recorder {
-        // A panic elsewhere leaves the map whole.
+        // Poisoning cannot leave the map inconsistent.
         let mut recorders = self.recorders.lock().unwrap_or_else(PoisonError::into_inner);
         if recorders.len() >= MAX_NOTES && !recorders.contains_key(&said) {
             recorders.clear();

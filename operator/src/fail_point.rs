@@ -1,30 +1,29 @@
-//! Fail points: where the operator ends itself, once at each, so that a test sees that it goes on from there.
+//! Fail points at which the operator exits once each, to test crash recovery.
 //!
-//! They do nothing unless [`VARIABLE`] names a folder. It must outlive the process and not the test, as an `emptyDir`
-//! of the operator's pod does: a file in it, named after a point, says that the operator has died there already.
-//! So one scale-down with the variable set kills the operator at every step of it, and still comes to its end.
-//! What it died at is also its termination message, where a test reads it.
+//! They are enabled only if [`VARIABLE`] names a directory that survives process restarts, such as
+//! an `emptyDir`. A file there marks each triggered point, so an operation crashes at every step
+//! and still completes. Tests read the points from the termination message.
 
 use std::fs::File;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-/// Environment variable with the folder. Without it there are no fail points.
+/// Environment variable with the directory. Fail points are disabled without it.
 pub(crate) const VARIABLE: &str = "VLTAVA_FAIL_POINTS";
-/// How the process ends at a fail point, so that it is not taken for another failure.
+/// A distinctive exit code for fail points.
 const EXIT_CODE: i32 = 86;
-/// Where a container tells why it ended
+/// The container's termination message file
 /// (<https://kubernetes.io/docs/tasks/debug/debug-application/determine-reason-pod-failure/>).
 const TERMINATION_MESSAGE: &str = "/dev/termination-log";
 
-/// When in a step.
+/// A position within a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Moment {
-    /// It is decided, and nothing has been done.
+    /// After planning, before acting.
     Before,
-    /// One half of a step that has two is done.
+    /// Halfway through a two-part step.
     Within,
-    /// It is done, and that is not written down.
+    /// After acting, before writing the status.
     After,
 }
 
@@ -49,7 +48,8 @@ impl FailPoints {
         Self { folder }
     }
 
-    /// Ends the process if fail points are on and it has not ended here before. `step` is a word such as `retire`.
+    /// Exits if fail points are enabled and this one has not triggered yet. `step` is a name such
+    /// as `retire`.
     pub(crate) fn reach(&self, step: &str, moment: Moment) {
         // Only test builds have debug assertions; all others compile the fail points out.
         if !cfg!(debug_assertions) {
@@ -68,8 +68,8 @@ impl FailPoints {
     }
 }
 
-/// Whether nobody has been at this point yet; from now on somebody has. What cannot be remembered is not due: it
-/// would be due for ever.
+/// Marks a point and returns whether this is its first hit. Returns `false` if marking fails, to
+/// avoid a crash loop.
 fn is_due(folder: &Path, point: &str) -> bool {
     match File::options().write(true).create_new(true).open(folder.join(point)) {
         Ok(_) => true,
@@ -104,13 +104,13 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_remembered_is_never_due() {
+    fn never_triggers_if_marker_cannot_be_written() {
         let folder = tempfile::tempdir().unwrap();
         assert!(!is_due(&folder.path().join("missing"), "retire-within"));
     }
 
     #[test]
-    fn without_a_folder_nothing_ends() {
+    fn disabled_without_directory() {
         FailPoints::new(None).reach("retire", Moment::Before);
     }
 }

@@ -1,4 +1,4 @@
-//! Our finalizer: an object whose deletion must do something outside Kubernetes keeps it until that is done.
+//! The finalizer for objects that need cleanup outside Kubernetes.
 
 use kube::api::{Api, Patch, PatchParams};
 use kube::{Client, Resource, ResourceExt};
@@ -6,15 +6,15 @@ use serde_json::json;
 
 use crate::api::{ApiFailure, Namespaced};
 
-/// Name of the finalizer, on Topics with `deletionPolicy: delete`, and on Connectors whose connector has no mark.
+/// Name of the finalizer, on Topics with `deletionPolicy: delete`, and on Connectors whose
+/// connector has no mark.
 pub(crate) const NAME: &str = "vltava.dev/cleanup";
 
-/// Whether the object carries it.
 pub(crate) fn has<K: Resource>(object: &K) -> bool {
     object.finalizers().iter().any(|f| f == NAME)
 }
 
-/// Adds or removes it, so that the object carries it exactly if `wanted`. Says whether something changed.
+/// Adds or removes the finalizer to match `wanted`. Returns whether it changed.
 pub(crate) async fn set<K: Namespaced>(
     client: &Client,
     object: &K,
@@ -28,7 +28,7 @@ pub(crate) async fn set<K: Namespaced>(
     if wanted {
         finalizers.push(NAME);
     }
-    // The resource version makes the API server refuse the list if somebody else changed it meanwhile.
+    // The resource version guards against concurrent changes to the list.
     let patch = json!({"metadata": {
         "finalizers": finalizers,
         "resourceVersion": object.resource_version(),

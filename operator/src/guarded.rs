@@ -10,8 +10,8 @@ use serde::{Deserialize, Deserializer};
 /// The copy of the whole object that `kubectl apply` keeps.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
-/// An object of a kind, or what is wrong with it. It lacks the managed fields and kubectl's copy, which take several times the memory of
-/// all the rest; so it must not be written back whole.
+/// An object or its deserialization error. Managed fields and the last-applied annotation are
+/// stripped to save memory, so it must not be written back whole.
 #[derive(Clone, Debug)]
 pub(crate) struct Guarded<K>(pub(crate) Result<K, InvalidObject>);
 
@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_the_operator_never_reads_is_not_kept() {
+    fn strips_unused_metadata() {
         let metadata = json!({"name": "t", "annotations": {LAST_APPLIED: "{}", "a": "b"}, "managedFields": [{"manager": "kubectl"}]});
         let object = json!({"apiVersion": crds::API_VERSION, "kind": "Topic", "metadata": metadata, "spec": {"clusterRef": {"name": "c"}}});
         let topic: Guarded<crds::Topic> = serde_json::from_value(object).unwrap();

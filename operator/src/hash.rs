@@ -32,7 +32,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_do_not_run_together() {
+    fn part_boundaries_affect_hash() {
         assert_ne!(of(["ab", "c"]), of(["a", "bc"]));
     }
 }

@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::metrics::Metrics;
 
-/// What the clients of the port may take: probes and a scraper.
+/// Connection limits, sized for probes and a scraper.
 const LIMITS: Limits = Limits { connections: 64, request_timeout: Duration::from_secs(10) };
 
 /// The port could not be opened.
@@ -27,8 +27,7 @@ pub struct HealthError {
     source: std::io::Error,
 }
 
-/// Opens the port and serves it in the background until `stop`. A standby operator is live and ready too: it is
-/// ready to take over.
+/// Serves the port in the background until `stop`. Standby operators also report live and ready.
 pub(crate) async fn serve(
     address: SocketAddr,
     metrics: Arc<Metrics>,
@@ -63,7 +62,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_port_full_of_half_sent_requests_answers_probes() {
+    async fn serves_probes_despite_many_incomplete_requests() {
         let (any, metrics) = ((Ipv4Addr::LOCALHOST, 0).into(), Arc::new(Metrics::new()));
         let address = serve(any, metrics, CancellationToken::new()).await.unwrap();
         let mut half_sent = Vec::new();

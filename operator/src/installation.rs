@@ -1,9 +1,9 @@
-//! Which installation of the operator looks after a namespace.
+//! Determines which operator installation manages a namespace.
 //!
-//! The operators of one installation share a lease ([`crate::lease`]), and one of them leads. Another installation has another
-//! lease, and may watch the same objects: one for all namespaces and one for a single one, say. Both would roll, move and delete. So there
-//! is a Lease in each namespace with objects that names one installation, which renews it as it looks after them. The other one does
-//! nothing there, and says so in its log, until the first has been silent for [`LASTS`].
+//! Replicas of one installation elect a leader ([`crate::lease`]), but separate installations may
+//! watch the same objects, such as a cluster-wide and a namespaced one. Each namespace with objects
+//! therefore has a Lease that one installation renews. Others log this and stay idle there until it
+//! has not been renewed for [`LASTS`].
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -20,44 +20,45 @@ use crate::config::OperatorConfig;
 
 /// Name of the Lease in each namespace.
 const NAME: &str = "vltava-installation";
-/// How long an installation may be silent: more than twice what lies between two looks at an object that is ready.
+/// Lease duration, more than twice the resync interval of a ready object.
 const LASTS: Duration = Duration::from_secs(180);
-/// How old what the Lease said may be, unless something is about to be disturbed.
+/// Maximum age of the cached Lease state, except before disruptive actions.
 const RENEW: Duration = Duration::from_secs(20);
-/// How often somebody else may be faster in one look.
+/// Maximum attempts after write conflicts.
 const MAX_TRIES: usize = 3;
 
-/// Who looks after a namespace.
+/// The installation that manages a namespace.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Keeper {
     This,
-    /// The installation in this namespace.
+    /// Another installation, identified by its namespace.
     Another(String),
 }
 
-/// What is known of one namespace.
+/// Cached Lease state of one namespace.
 #[derive(Debug, Default)]
 struct Seen {
     /// When the Lease last named this installation.
     ours: Option<Instant>,
-    /// The version of a Lease that names another one, and when it was first seen: clocks of two machines are not compared.
+    /// A foreign Lease's version and when it was first seen locally, which avoids comparing clocks.
     theirs: Option<(Option<String>, Instant)>,
 }
 
-/// This installation among others.
+/// This operator installation.
 pub(crate) struct Installation {
-    /// `None` if the operator leads without leases.
+    /// `None` if leader election is disabled.
     client: Option<Client>,
-    /// Its namespace.
+    /// The installation's namespace.
     name: String,
-    /// By namespace. Who looks at the Lease of one holds its lock: many objects come at once, and would only be in each other's way.
+    /// State by namespace. The inner lock prevents concurrent reconciles from conflicting on one
+    /// Lease.
     seen: Mutex<HashMap<String, Arc<tokio::sync::Mutex<Seen>>>>,
 }
 
-/// What a look at the Lease comes to.
+/// The action to take after reading the Lease.
 #[derive(Debug, PartialEq, Eq)]
 enum Step {
-    /// Write this installation into it.
+    /// Acquire or renew the Lease.
     Write,
     Leave(String),
 }
@@ -71,10 +72,10 @@ impl Installation {
         }
     }
 
-    /// Who looks after a namespace. `now`: whether an answer of some seconds ago is too old.
+    /// Returns the installation that manages a namespace. `now` bypasses the cache.
     ///
     /// # Errors
-    /// If nobody can say: then nothing may be done either.
+    /// If the check fails. The operator must not act then either.
     pub(crate) async fn keeper(&self, namespace: &str, now: bool) -> Result<Keeper, ApiFailure> {
         let Some(client) = &self.client else { return Ok(Keeper::This) };
         let seen = self.seen(namespace);
@@ -100,7 +101,7 @@ impl Installation {
             }
             let lease = self.lease(found.as_ref());
             let params = PostParams::default();
-            // The version that was read makes the API server refuse if somebody else was faster.
+            // The resource version guards against concurrent writes.
             let written = match found {
                 Some(_) => leases.replace(NAME, &params, &lease).await,
                 None => leases.create(&params, &lease).await,
@@ -159,8 +160,8 @@ impl Seen {
     }
 }
 
-/// Whether there can be no Lease: the operator has the rights of an older chart, a quota is used up, or the namespace is being deleted
-/// and takes no new objects. Then it goes on as without one, or a finalizer would keep the namespace for ever.
+/// Returns whether a Lease is impossible because of older RBAC, a quota or a terminating namespace.
+/// The operator then proceeds without one, so that finalizers cannot block namespace deletion.
 fn is_forbidden(error: &kube::Error) -> bool {
     matches!(error, kube::Error::Api(status) if status.code == 403)
 }
@@ -182,7 +183,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn of_two_installations_one_looks_after_a_namespace() {
+    async fn only_one_installation_manages_namespace() {
         let (api, ctx) = FakeApi::start().await;
         let first = installation(&ctx.client, &ctx.config, "system");
         let second = installation(&ctx.client, &ctx.config, "shop");
@@ -196,7 +197,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn many_objects_at_once_are_not_in_each_others_way() {
+    async fn concurrent_reconciles_do_not_conflict() {
         let (_, ctx) = FakeApi::start().await;
         let first = installation(&ctx.client, &ctx.config, "system");
         let all = join_all((0..32).map(|_| first.keeper("shop", false))).await;
@@ -204,7 +205,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn without_a_lease_to_be_had_it_goes_on() {
+    async fn proceeds_when_lease_is_forbidden() {
         let (api, ctx) = FakeApi::start().await;
         api.terminate();
         let first = installation(&ctx.client, &ctx.config, "system");
@@ -215,7 +216,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn one_that_has_been_silent_for_long_is_followed() {
+    async fn takes_over_expired_lease() {
         let (_, ctx) = FakeApi::start().await;
         let second = installation(&ctx.client, &ctx.config, "shop");
         let lease = |version: &str| -> Lease {

@@ -1,6 +1,6 @@
-//! One client for each cluster, and the few questions and orders that the operator has.
+//! The operator's Kafka admin operations, with one client per cluster.
 //!
-//! Timeouts are short: a reconcile does not wait for a broker, it comes back.
+//! Timeouts are short, since a reconcile requeues instead of waiting for a broker.
 
 mod clients;
 mod login;
@@ -16,16 +16,16 @@ pub(crate) use self::login::{OPERATOR_NAME, client_properties, operator_subject}
 use crate::app_library::{AppLibrary, ResetFailure};
 use crate::config::AppProblem;
 
-/// Longest time for a whole order.
+/// Total timeout of an operation.
 const ORDER_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// An order to Kafka failed.
+/// A failed Kafka operation.
 #[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum KafkaFailure {
-    /// The broker understood and refused; trying the same again cannot help.
+    /// The broker rejected the request. Not retriable.
     #[error("{0}")]
     Refused(String),
-    /// It may work later.
+    /// A retriable failure.
     #[error("{0}")]
     Later(String),
 }
@@ -58,7 +58,7 @@ impl From<ResetFailure> for KafkaFailure {
     }
 }
 
-/// What a cluster says of itself.
+/// Cluster metadata.
 #[derive(Debug)]
 pub(crate) struct ClusterInfo {
     pub(crate) id: String,
@@ -66,16 +66,16 @@ pub(crate) struct ClusterInfo {
     pub(crate) brokers: Vec<i32>,
 }
 
-/// A topic as it is.
+/// A topic's live state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct LiveTopic {
     pub(crate) id: String,
     pub(crate) partitions: i32,
-    /// Fewest replicas of any partition, those included that come or go.
+    /// Minimum replica count of any partition, including replicas being added or removed.
     pub(crate) replicas: i32,
-    /// Most replicas of any partition.
+    /// Maximum replica count of any partition.
     pub(crate) most_replicas: i32,
-    /// Partitions with a replica that is not in sync: it may be on its way.
+    /// Number of under-replicated partitions, which may be reassigning.
     pub(crate) incomplete: usize,
     /// Partitions without a leader.
     pub(crate) leaderless: usize,
@@ -86,9 +86,9 @@ pub(crate) struct LiveTopic {
 /// A change of one key of a topic's configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum KeyChange {
-    /// Another value.
+    /// Set a new value.
     Set(String),
-    /// Back to the cluster's default.
+    /// Revert to the cluster default.
     Clear,
 }
 
@@ -102,7 +102,7 @@ impl From<KeyChange> for ConfigOp {
 }
 
 impl KafkaClients {
-    /// Whether brokers answer at an address, and what they say of the cluster.
+    /// Describes the cluster at `address`.
     pub(crate) async fn cluster(&self, address: &str) -> Result<ClusterInfo, KafkaFailure> {
         let admin = self.admin(address);
         let cluster = within(admin.describe_cluster()).await?;
@@ -139,7 +139,7 @@ impl KafkaClients {
         Ok(Some(live))
     }
 
-    /// Which of these topics do not exist.
+    /// Returns the topics that do not exist.
     pub(crate) async fn missing(
         &self,
         address: &str,
@@ -171,7 +171,7 @@ impl KafkaClients {
         within(self.admin(address).alter_topic_configs(name, changes)).await
     }
 
-    /// Deletes a topic; one that does not exist is deleted already.
+    /// Deletes a topic. Succeeds if it does not exist.
     pub(crate) async fn delete_topic(&self, address: &str, name: &str) -> Result<(), KafkaFailure> {
         let results = within(self.admin(address).delete_topics(&[name.to_owned()])).await?;
         match results.into_iter().next() {
@@ -204,7 +204,7 @@ impl KafkaClients {
         within(library.reset(&self.admin(address), application_id, versions)).await
     }
 
-    /// Makes a node vote in the metadata quorum; one that does already is done.
+    /// Adds a voter to the metadata quorum. Idempotent.
     pub(crate) async fn add_voter(
         &self,
         address: &str,
@@ -219,7 +219,7 @@ impl KafkaClients {
         within(unless(order, ErrorCode::DUPLICATE_VOTER)).await
     }
 
-    /// Takes a node's vote in the metadata quorum; one that has none is done.
+    /// Removes a voter from the metadata quorum. Idempotent.
     pub(crate) async fn remove_voter(
         &self,
         address: &str,
@@ -248,7 +248,7 @@ fn count(number: Option<usize>) -> i32 {
     i32::try_from(number.unwrap_or(0)).unwrap_or(i32::MAX)
 }
 
-/// An order that ends in time.
+/// Runs an operation with a timeout.
 pub(crate) async fn within<T, E: Into<KafkaFailure>>(
     order: impl Future<Output = Result<T, E>>,
 ) -> Result<T, KafkaFailure> {
@@ -260,7 +260,7 @@ pub(crate) async fn within<T, E: Into<KafkaFailure>>(
     }
 }
 
-/// An order that is done already is done.
+/// Treats an "already done" error as success.
 async fn unless(
     order: impl Future<Output = Result<(), ClientError>>,
     done: ErrorCode,
@@ -278,7 +278,7 @@ fn raft_voter(id: i32, directory_id: &str) -> Result<RaftVoter, KafkaFailure> {
     Ok(RaftVoter { id, directory_id })
 }
 
-/// The answer for the only topic that was asked about.
+/// Returns the result of a single-topic request.
 fn first(results: Vec<(String, Result<(), ApiError>)>) -> Result<(), KafkaFailure> {
     match results.into_iter().next() {
         Some((_, result)) => result.map_err(Into::into),

@@ -1,53 +1,53 @@
-//! Labels and names of what the operator makes.
+//! Labels and annotations of managed objects.
 //!
-//! Selectors use only our own domain. `app.kubernetes.io/*` is there for people and tools, but for `instance`,
-//! which GitOps tools take for theirs.
+//! Selectors use only `vltava.dev` labels. The `app.kubernetes.io/*` labels are informational and
+//! omit `instance`, which GitOps tools claim.
 
 use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta, OwnerReference};
 
-/// Value of `app.kubernetes.io/managed-by`, on everything that the operator makes.
+/// Value of `app.kubernetes.io/managed-by` on all managed objects.
 pub(crate) const MANAGED_BY: &str = "vltava-operator";
-/// Selects everything that the operator makes.
+/// Selects all managed objects.
 pub(crate) const MANAGED_SELECTOR: &str = "app.kubernetes.io/managed-by=vltava-operator";
-/// Hash of the configuration, on pod templates: another configuration restarts the pod.
+/// Configuration hash on pod templates, so that a change restarts the pod.
 pub(crate) const CONFIG_HASH: &str = "vltava.dev/config-hash";
-/// Hash of everything that a person asked for, on the StatefulSets of brokers: another one restarts the pod, and a
-/// new release of the operator does not.
+/// Hash of the user's settings on broker StatefulSets. Spec changes restart the pod, but operator
+/// upgrades do not.
 pub(crate) const SPEC_HASH: &str = "vltava.dev/spec-hash";
-/// Zone of a node, and, once the operator has copied it, of a broker's pod.
+/// A node's zone label, which the operator copies to broker pods.
 pub(crate) const ZONE: &str = "topology.kubernetes.io/zone";
 /// Kafka's node id, on a broker's objects.
 pub(crate) const BROKER_ID: &str = "vltava.dev/broker-id";
 
-/// On a Cluster: another value restarts its brokers. On the template of a broker's pod: the value for which it was restarted last.
+/// On a Cluster, a new value restarts the brokers. On a pod template, holds the last value applied.
 pub(crate) const RESTART: &str = "vltava.dev/restart";
 
-/// On a Cluster whose spec names no image: while this is the operator's default image, the brokers move to it.
+/// Upgrades a Cluster without an explicit image, if the value is the operator's default image.
 pub(crate) const UPGRADE_TO: &str = "vltava.dev/upgrade-to";
 
-/// On a Cluster: `true` leaves the levels of features as they are after an upgrade, so that the older image can be started again.
+/// On a Cluster, `true` pins feature levels after an upgrade, to allow a downgrade.
 pub(crate) const KEEP_FEATURES: &str = "vltava.dev/keep-features";
 
-/// On a Cluster: another value renews its authority, with the same key.
+/// On a Cluster, a new value renews the CA with the same key.
 pub(crate) const RENEW_AUTHORITY: &str = "vltava.dev/renew-authority";
-/// On a Cluster: another value replaces its authority by one with another key.
+/// On a Cluster, a new value replaces the CA and its key.
 pub(crate) const REPLACE_AUTHORITY: &str = "vltava.dev/replace-authority";
 
 /// When the eviction of a broker's pod was granted, on the pod, in RFC 3339.
 pub(crate) const EVICTING: &str = "vltava.dev/evicting";
 
-/// On a broker's PersistentVolumeClaim: replace this volume by an empty one. `true` does it once the other brokers have
-/// everything in sync, `force` also where they have not, and what only this volume had is lost.
+/// On a broker's claim, requests an empty replacement volume. `true` waits until all data is in
+/// sync elsewhere. `force` does not, and loses unreplicated data.
 ///
-/// It is the claim that carries it, because the claim is what goes: the request is gone with it, so that it is carried
-/// out once, and it can be made where no pod is.
+/// Annotating the claim makes the request run once, since it is deleted with the claim, and works
+/// without a pod.
 pub(crate) const REPLACE_VOLUME: &str = "vltava.dev/replace-volume";
 
 pub(crate) type Map = BTreeMap<String, String>;
 
-/// Whose objects they are: the label's key (`vltava.dev/cluster`), the owner's name, and what they do.
+/// The labels of an owner's objects: owner key (`vltava.dev/cluster`), owner name and component.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Labels<'a> {
     /// Key of the owner's label.
@@ -64,12 +64,12 @@ impl Labels<'_> {
         Map::from([(self.owner_key.to_owned(), self.owner.to_owned())])
     }
 
-    /// [`Self::selector`] as the API takes it.
+    /// Returns [`Self::selector`] as a `LabelSelector`.
     pub(crate) fn label_selector(&self) -> LabelSelector {
         LabelSelector { match_labels: Some(self.selector()), ..Default::default() }
     }
 
-    /// [`Self::selector`] as a query takes it.
+    /// Returns [`Self::selector`] as a query string.
     pub(crate) fn query(&self) -> String {
         format!("{}={}", self.owner_key, self.owner)
     }

@@ -1,25 +1,29 @@
-//! The operator: turns the objects of [`crds`] into StatefulSets, Services, ConfigMaps and volumes, and, through
-//! Kafka's and Connect's own protocols, into topics and connectors.
+//! The operator: turns the objects of [`crds`] into StatefulSets, Services, ConfigMaps and volumes,
+//! and, through Kafka's and Connect's own protocols, into topics and connectors.
 //!
-//! **Contents.** One folder a kind ([`cluster`], [`topic`], [`rebalance`], [`connect`], [`connector`], [`schema_registry`], [`streams_app`], [`user`]), each in
-//! the same four steps: *dereference* (reads), *validate* (pure), *build* or *plan* (pure), *apply*; then
-//! *status*. Around them: [`drive`] runs the steps for a kind and writes its status, [`verdict`] turns an
-//! outcome into conditions, [`events`] publishes it, [`api`] is server-side apply, [`patience`] its client, [`workload`] is what all pods have in
-//! common, [`claim_owner`] keeps two objects from having one volume, [`volumes`] corrects claims that have none yet, [`causes`] finds out why a pod does not come, [`stuck_pods`] replaces those that Kubernetes leaves, [`kafka`],
-//! [`safety`] and [`connect_rest`] are the doors to the running system, [`lease`] and [`tenure`] let one operator lead, and [`installation`] one installation,
+//! **Contents.** Each kind has a module ([`cluster`], [`topic`], [`rebalance`], [`connect`],
+//! [`connector`], [`schema_registry`], [`streams_app`], [`user`]) with the same steps:
+//! *dereference* (reads), *validate* (pure), *build* or *plan* (pure), *apply*, then *status*.
+//! [`drive`] runs them, [`verdict`] turns outcomes into conditions, and [`events`] publishes them.
+//! [`api`] and [`patience`] access Kubernetes. [`workload`] builds pods, [`claim_owner`] prevents
+//! shared volumes, [`volumes`] corrects unbound claims, [`causes`] diagnoses missing pods, and
+//! [`stuck_pods`] replaces stuck ones. [`kafka`], [`safety`] and [`connect_rest`] are clients for
+//! the running system. [`lease`] and [`tenure`] elect a leader, and [`installation`] arbitrates
+//! between installations.
 //! [`webhook`] answers the API server, over TLS by [`pki`]: [`eviction`] whether a node may be drained of a broker, and
-//! [`preview`] what an edit would do,
-//! [`health`] and [`metrics`] are its own HTTP port, [`run`] wires everything, [`definitions`] looks which kinds are installed, [`watches`] is what it reacts to; [`fail_point`] lets a test end the
-//! operator at each step.
+//! [`preview`] what an edit would do. [`health`] and [`metrics`] serve the HTTP port. [`run`] wires
+//! everything together, [`definitions`] checks for CRDs, [`watches`] sets up triggers, and
+//! [`fail_point`] injects crashes for tests.
 //!
-//! **Must not know**: what is inside a broker or a worker. It asks them.
+//! **Must not depend on** broker or worker internals. It uses their APIs.
 //!
 //! **Invariants**
-//! - Nothing waits inside a reconcile: waiting is a state (`Reconciling=True` and a reason), then requeue.
-//! - Volumes and topics are never deleted, but by a person's explicit word in the object.
-//! - `Ready` is never early: generation observed, pods of the current template ready, the service answers.
-//! - The operator's own version is in no pod template: upgrading it restarts nothing.
-//! - A bad object gets a status and harms no other.
+//! - A reconcile never waits. It sets `Reconciling=True` with a reason and requeues.
+//! - Volumes and topics are deleted only on an explicit request in the object.
+//! - `Ready` requires an observed generation, ready pods of the current template, and a responding
+//!   service.
+//! - Pod templates never contain the operator's version, so upgrading it restarts nothing.
+//! - An invalid object gets an error status and does not affect others.
 
 mod api;
 mod app_library;

@@ -97,7 +97,7 @@ impl Metrics {
         self.seconds.get_or_create(&KindLabel { kind }).observe(took.as_secs_f64());
     }
 
-    /// Says how many objects of a kind are `ready`, `working` or `stalled`.
+    /// Sets the number of `ready`, `working` or `stalled` objects of a kind.
     pub(crate) fn set_objects(&self, kind: &'static str, state: &'static str, count: usize) {
         let count = i64::try_from(count).unwrap_or(i64::MAX);
         self.objects.get_or_create(&StateLabels { kind, state }).set(count);
@@ -113,7 +113,7 @@ impl Metrics {
         self.evictions.get_or_create(&EvictionLabel { result }).inc();
     }
 
-    /// Says when the certificates of a cluster's authority and of its brokers end.
+    /// Sets the expiry times of a cluster's CA and broker certificates.
     pub(crate) fn certificates_end(
         &self,
         namespace: &str,
@@ -127,14 +127,14 @@ impl Metrics {
         }
     }
 
-    /// A cluster has no certificates any more.
+    /// Removes a cluster's certificate metrics.
     pub(crate) fn forget_certificates(&self, namespace: &str, cluster: &str) {
         for labels in CertificateLabels::of(namespace, cluster) {
             self.expiry.remove(&labels);
         }
     }
 
-    /// Says whether this operator leads.
+    /// Sets whether this operator is the leader.
     pub(crate) fn set_leading(&self, leads: bool) {
         self.leading.set(if leads { 1.0 } else { 0.0 });
     }

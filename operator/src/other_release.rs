@@ -1,7 +1,8 @@
-//! Whether the operator that leads belongs to another release of the chart.
+//! Detects a leader that belongs to another Helm release.
 //!
-//! The operators of one namespace share a lease, so that old and new pods of a release never both act during an upgrade. Two releases
-//! there share it too: then one of them waits for as long as the other is there, and nobody looks after its objects.
+//! Operators in a namespace share a lease, so that old and new pods never both act during an
+//! upgrade. A second release there shares it too, and its objects go unmanaged while the other
+//! leads.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -11,10 +12,10 @@ use kube::{Api, Client};
 
 use crate::config::{LEASE_NAME, OperatorConfig};
 
-/// How often to look who leads.
+/// Interval between leader checks.
 const LOOK: Duration = Duration::from_secs(30);
 
-/// Says so in the log, once for each leader, for as long as this operator waits.
+/// Logs one warning per foreign leader while this operator is on standby.
 pub(crate) async fn warn(client: Client, config: &OperatorConfig) -> Infallible {
     let namespace = &config.own_namespace;
     let leases = Api::<Lease>::namespaced(client, namespace);
@@ -43,7 +44,7 @@ fn is_another(pod: &str, leader: &str) -> bool {
     own.is_some() && leading.is_some() && own != leading
 }
 
-/// The name of a pod's Deployment: what comes before the hash of the template and the pod's own five characters.
+/// Derives a Deployment's name by stripping the template hash and pod suffix.
 fn deployment(pod: &str) -> Option<&str> {
     pod.rsplitn(3, '-').nth(2)
 }
@@ -53,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_upgrade_is_no_other_release() {
+    fn upgrade_is_not_a_different_release() {
         assert!(!is_another("a-vltava-6d5f9c-x2k4j", "a-vltava-7bfc9d-q8wlz"));
         assert!(is_another("a-vltava-6d5f9c-x2k4j", "b-vltava-6d5f9c-q8wlz"));
         assert!(!is_another("laptop", "a-vltava-6d5f9c-x2k4j"), "it was started by hand");

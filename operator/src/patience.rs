@@ -1,5 +1,5 @@
-//! The client of the Kubernetes API, which does not wait for ever: kube's own has no end for an answer that does not come, as from a
-//! machine that was switched off. Whoever waited would stand still, and with it all that waits for the same Lease.
+//! A Kubernetes client with a response timeout. kube's default waits indefinitely for a dead
+//! server, which would block everything that needs the same Lease.
 
 use std::time::Duration;
 
@@ -7,10 +7,10 @@ use kube::client::ClientBuilder;
 use kube::{Client, Config, Error};
 use tower::timeout::TimeoutLayer;
 
-/// Longest wait until an answer begins: more than an API server gives itself by default. A watch goes on after that.
+/// Timeout for the start of a response, above the API server's default. Does not limit watches.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(70);
 
-/// The API server of the pod that this is, or of the kubeconfig.
+/// Creates a client from the in-cluster configuration or the kubeconfig.
 pub(crate) async fn client() -> Result<Client, Error> {
     client_of(Config::infer().await.map_err(Error::InferConfig)?, ANSWER_TIMEOUT)
 }
@@ -29,8 +29,8 @@ mod tests {
     use crate::api;
 
     #[tokio::test]
-    async fn an_answer_that_does_not_come_is_not_waited_for_for_ever() {
-        // It takes connections and never says a word.
+    async fn unanswered_request_times_out() {
+        // A server that accepts connections but never responds.
         let silent = tokio::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let address = silent.local_addr().unwrap();
         let config = Config::new(format!("http://{address}").parse().unwrap());

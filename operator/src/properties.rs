@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-/// Blanks that go where a value begins with them, unless they follow a backslash.
+/// Whitespace that readers strip from the start of a value unless it is escaped.
 const BLANKS: [char; 3] = [' ', '\t', '\u{c}'];
 
 /// The text of a properties file, for values without line breaks.
@@ -15,8 +15,8 @@ pub fn text(config: &BTreeMap<String, String>) -> String {
     config.iter().map(line).collect()
 }
 
-/// As [`text`], but a reader drops the blanks with which a value begins. That is what brokers get, as Kafka trims their values, and what
-/// hashes are made of: a changed hash restarts pods, and older releases wrote all files so.
+/// Like [`text`], but does not escape leading whitespace. Used for brokers, since Kafka trims
+/// values, and for hashes, which must match older releases to avoid restarts.
 pub(crate) fn trimmed(config: &BTreeMap<String, String>) -> String {
     config.iter().map(|(key, value)| format!("{key}={}\n", escaped(value))).collect()
 }
@@ -25,7 +25,7 @@ pub(crate) fn escaped(value: &str) -> String {
     value.replace('\\', "\\\\")
 }
 
-/// What is wrong with the first entry that would not be one property on one line.
+/// Describes the first entry that would not serialize to a single property line.
 pub(crate) fn not_one_line(config: &BTreeMap<String, String>) -> Option<String> {
     config.iter().find_map(|(key, value)| {
         if key.is_empty()
@@ -50,14 +50,14 @@ mod tests {
     }
 
     #[test]
-    fn a_backslash_and_a_first_blank_are_escaped() {
+    fn escapes_backslash_and_leading_whitespace() {
         assert_eq!(text(&config("a", r"\w+")), "a=\\\\w+\n");
         assert_eq!(text(&config("a", "  b ")), "a=\\  b \n");
         assert_eq!(trimmed(&config("a", "  b ")), "a=  b \n", "as ever");
     }
 
     #[test]
-    fn nothing_can_smuggle_a_second_property_in() {
+    fn prevents_property_injection() {
         assert_eq!(not_one_line(&config("log.retention.hours", "1")), None);
         for (key, value) in [("a", "1\nlog.dirs=/"), ("a=b", "1"), ("a b", "1"), ("", "1")] {
             assert!(not_one_line(&config(key, value)).is_some(), "{key:?} {value:?}");

@@ -1,4 +1,4 @@
-//! What an object refers to: always by name, in its own namespace.
+//! Resolves references, which are by name within the object's namespace.
 
 use crds::cluster::resource::Cluster;
 use crds::{Condition, Reason};
@@ -10,29 +10,29 @@ use crate::cluster;
 use crate::context::Context;
 use crate::verdict::{self, Verdict};
 
-/// How long after its creation an object may wait for what it refers to before that counts as an error: the
-/// objects of one pipeline come one after the other.
+/// How long a new object's references may be missing before that is an error, since a pipeline's
+/// objects are applied sequentially.
 const GRACE: SignedDuration = SignedDuration::from_secs(20);
 
-/// How long after its creation a cluster is waited for until all its brokers serve. They come one after the other, and a topic that is made
-/// before the last one is there has its partitions on the first ones alone.
+/// How long to wait for all brokers of a new cluster, so that topics are not placed on only the
+/// first ones.
 const FIRST_START: SignedDuration = SignedDuration::from_mins(2);
 
 /// The Cluster that a `clusterRef` names.
 #[derive(Clone, Debug)]
 pub(crate) struct ClusterFound {
-    /// Where its brokers are.
+    /// The bootstrap address.
     pub(crate) address: String,
-    /// Whether all brokers are as the spec asks, and serve.
+    /// Whether all brokers are up to date and serving.
     pub(crate) ready: bool,
-    /// Whether a broker serves: that is enough for what the cluster is used for.
+    /// Whether any broker is serving, which suffices for dependent objects.
     pub(crate) serves: bool,
     pub(crate) deleting: bool,
-    /// Why it is not ready, in its own word.
+    /// The reason of its `Ready` condition.
     pub(crate) reason: String,
-    /// Whether it waits for a person to change something, perhaps another object.
+    /// Whether it needs user action, possibly on another object.
     pub(crate) stalled: bool,
-    /// Replicas that its new topics get.
+    /// The default replication factor.
     pub(crate) copies: i32,
 }
 
@@ -64,19 +64,19 @@ impl ClusterFound {
     }
 }
 
-/// Whether a broker of a cluster serves that need not be waited for any more.
+/// Returns whether a broker is serving and the initial wait is over.
 fn serves(cluster: &Cluster, now: Timestamp) -> bool {
     let created = cluster.metadata.creation_timestamp.as_ref();
     let is_new = created.is_some_and(|created| now.duration_since(created.0) < FIRST_START);
     !is_new && cluster.status.as_ref().is_some_and(|status| status.ready_replicas > 0)
 }
 
-/// Why an object is ready or not, in its own word: its message is to be read there.
+/// Returns the reason of the `Ready` condition.
 pub(crate) fn ready_reason(conditions: &[Condition]) -> String {
     conditions.iter().find(|c| c.type_ == "Ready").map(|c| c.reason.clone()).unwrap_or_default()
 }
 
-/// The cluster, if it is there and ready.
+/// Returns the cluster if it exists and is ready.
 pub(crate) fn cluster_ready<'a, K: Resource>(
     object: &K,
     cluster: Option<&'a ClusterFound>,
@@ -86,7 +86,7 @@ pub(crate) fn cluster_ready<'a, K: Resource>(
     if cluster.ready { Ok(cluster) } else { Err(unready(name, cluster, None)) }
 }
 
-/// The cluster, if it is there and one of its brokers serves.
+/// Returns the cluster if it exists and any broker is serving.
 pub(crate) fn cluster_serving<'a, K: Resource>(
     object: &K,
     cluster: Option<&'a ClusterFound>,
@@ -96,14 +96,14 @@ pub(crate) fn cluster_serving<'a, K: Resource>(
     if cluster.serves { Ok(cluster) } else { Err(unready(name, cluster, None)) }
 }
 
-/// Waits for a cluster that is not ready; `why` is what its brokers cannot do before.
+/// Returns the verdict for an unready cluster. `why` describes the blocked operation.
 pub(crate) fn unready(name: &str, cluster: &ClusterFound, why: Option<&str>) -> Verdict {
     let why = why.map(|why| format!("; until then: {why}")).unwrap_or_default();
     let text = format!("waiting for Cluster {name}, which is not ready: {}{why}", cluster.reason);
     Verdict::working(Reason::ClusterNotReady, text)
 }
 
-/// The cluster, if it is there, ready or not: what has been started goes on while brokers restart.
+/// Returns the cluster if it exists, so that running workloads continue during broker restarts.
 pub(crate) fn cluster_there<'a, K: Resource>(
     object: &K,
     cluster: Option<&'a ClusterFound>,
@@ -125,7 +125,7 @@ pub(crate) fn cluster_there<'a, K: Resource>(
     Ok(cluster)
 }
 
-/// Something is not there: it may still come while the object is young; after that a person must act.
+/// Returns the verdict for a missing reference: waiting while the object is new, then stalled.
 pub(crate) fn awaited<K: Resource>(
     object: &K,
     reason: Reason,
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unready_cluster_is_there_and_not_ready() {
+    fn unready_cluster_exists_but_is_not_ready() {
         let found = ClusterFound {
             address: "a:1".into(),
             ready: false,
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn one_broker_is_enough_once_the_others_have_had_time_to_come() {
+    fn one_broker_suffices_after_initial_wait() {
         let cluster = |ready: i32| -> Cluster {
             let created = "2026-01-01T00:00:00Z";
             serde_json::from_value(serde_json::json!({

@@ -35,21 +35,21 @@ use crate::watches::{
 };
 use crate::webhook::{self, ServerError, WebhookServer};
 
-/// How long the API server is answered still after the operator was told to stop.
+/// How long the webhook keeps serving after a shutdown signal.
 const LINGER: Duration = Duration::from_secs(3);
 
-/// The operator could not start, or had to end.
+/// A fatal operator error.
 #[derive(Debug, thiserror::Error)]
 pub enum RunError {
-    /// No way to an API server was found.
+    /// The Kubernetes client could not be configured.
     #[error("failed to find the Kubernetes API: give a kubeconfig or run in a pod")]
     Kubernetes(#[source] Box<kube::Error>),
-    /// The definitions are not installed.
+    /// The CRDs are not installed.
     #[error(
         "the API server does not know {0} of vltava.dev/v1alpha1: install the chart or `kubectl apply -f crds/`"
     )]
     Definitions(&'static str, #[source] Box<kube::Error>),
-    /// The HTTP client could not be made.
+    /// The HTTP client could not be created.
     #[error("failed to create the HTTP client")]
     Http(#[from] reqwest::Error),
     /// The health port could not be opened.
@@ -58,7 +58,7 @@ pub enum RunError {
     /// The webhook could not be served.
     #[error(transparent)]
     Webhook(#[from] ServerError),
-    /// Leading is not possible, or not any more.
+    /// Leadership could not be acquired or was lost.
     #[error(transparent)]
     Lease(#[from] LeaseError),
     /// A signal handler could not be set.
@@ -69,7 +69,7 @@ pub enum RunError {
 /// Runs the operator until SIGTERM or Ctrl-C.
 ///
 /// # Errors
-/// If it cannot start, or loses the lease: the process should then exit, so that nothing goes on by halves.
+/// If startup fails or the lease is lost. The process should then exit, to stop all remaining work.
 pub async fn run(config: OperatorConfig) -> Result<(), RunError> {
     let stop = CancellationToken::new();
     let mut terminate = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())
@@ -108,8 +108,8 @@ pub async fn run_with_library(
 
 type Library = Option<&'static dyn AppLibrary>;
 
-/// The body of an `async fn` is compiled in the crate that polls it. Behind this box all controllers are compiled here instead, beside the
-/// other crates and with this crate's own level of optimisation.
+/// Boxes the future, so that the controllers are compiled in this crate, in parallel with others
+/// and at its optimization level, instead of in the crate that polls it.
 #[inline(never)]
 fn boxed(
     config: OperatorConfig,
@@ -140,7 +140,7 @@ async fn serve(
     tracing::info!(%address, webhook = ?port, namespace = config.namespace.as_deref().unwrap_or("all"), image = config.image, "the operator runs");
     let result = lead(client, config, library, metrics, webhook.as_ref(), &stop).await;
     if webhook.is_some() && result.is_ok() {
-        // The API server may not know yet that this one goes, perhaps with the node that is being drained.
+        // The API server may still route requests here, for example during a node drain.
         tokio::time::sleep(LINGER).await;
     }
     ports.cancel();
@@ -264,7 +264,7 @@ async fn control(
     Ok(())
 }
 
-/// Runs the controller of schema registries from when their definition is installed.
+/// Runs the SchemaRegistry controller once its CRD is installed.
 async fn control_registries(scope: &Scope, ctx: Arc<Context>, stop: CancellationToken) {
     if stop.run_until_cancelled(definitions::wait_for::<SchemaRegistry>(scope)).await.is_none() {
         return;
@@ -281,7 +281,7 @@ async fn expect<K: Namespaced>(scope: &Scope, kind: &'static str) -> Result<(), 
     definitions::check::<K>(scope).await.map_err(|error| RunError::Definitions(kind, error))
 }
 
-/// What ends early must not end the controllers.
+/// Never completes, so that a finished task does not stop the controllers.
 async fn forever(task: impl Future<Output = ()>) {
     task.await;
     std::future::pending::<()>().await;

@@ -1,5 +1,5 @@
-//! Pods that are not ready and are of an older template than their StatefulSet's. Kubernetes replaces them, but for the releases 1.35.0 to
-//! 1.35.3: there a pod that is not ready stays, and with it the mistake that has been corrected since.
+//! Deletes unready pods with an outdated template. Kubernetes normally replaces them, but 1.35.0 to
+//! 1.35.3 do not, so a corrected template would never take effect.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ContainerState, Pod};
@@ -9,10 +9,9 @@ use crate::api::{self, ApiFailure};
 use crate::context::Context;
 use crate::workload::{PodState, is_on_delete, is_unheard, pod_state};
 
-/// Which template a pod is of.
 const REVISION: &str = "controller-revision-hash";
 
-/// Deletes such pods, one of each StatefulSet at a time, so that their StatefulSets make them anew.
+/// Deletes at most one stuck pod per StatefulSet, which then recreates it.
 pub(crate) async fn delete(
     ctx: &Context,
     namespace: &str,
@@ -29,8 +28,8 @@ pub(crate) async fn delete(
     Ok(())
 }
 
-/// The pod to delete: that with the highest ordinal, and none while another one is being replaced. So does Kubernetes, and a template that
-/// cannot work replaces one pod only.
+/// Returns the stuck pod with the highest ordinal, unless a pod is being replaced. This matches
+/// Kubernetes and limits a broken template to one pod.
 fn next<'a>(set: &StatefulSet, pods: &'a [Pod]) -> Option<&'a Pod> {
     let own: Vec<&Pod> = pods.iter().filter(|pod| is_of_set(set, pod)).collect();
     let is_being_replaced = |pod: &&Pod| {
@@ -41,7 +40,8 @@ fn next<'a>(set: &StatefulSet, pods: &'a [Pod]) -> Option<&'a Pod> {
     }
     let replicas = set.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or(1);
     let is_one_missing = i32::try_from(own.len()).is_ok_and(|there| there < replicas);
-    // The API server may refuse the missing one for its template, or for a quota that pods which cannot start use up.
+    // The API server may be rejecting the missing pod because of its template, or because pods that
+    // cannot start have exhausted a quota.
     let may_go = |pod: &&Pod| is_stuck(set, pod) && !(is_one_missing && has_started(pod));
     own.into_iter().filter(may_go).max_by_key(|pod| ordinal(pod))
 }
@@ -50,14 +50,14 @@ fn is_of_set(set: &StatefulSet, pod: &Pod) -> bool {
     pod.owner_references().iter().any(|owner| Some(&owner.uid) == set.metadata.uid.as_ref())
 }
 
-/// Whether the pod is of another template than the newest that the StatefulSet's controller has seen.
+/// Returns whether the pod's revision differs from the StatefulSet's latest observed one.
 fn is_old(set: &StatefulSet, pod: &Pod) -> bool {
     let newest = set.status.as_ref().and_then(|status| status.update_revision.as_ref());
     newest.is_some() && pod.labels().get(REVISION).is_some_and(|r| Some(r) != newest)
 }
 
-/// Whether the pod does not work, and its StatefulSet's controller has left it there although it should not. One whose node is not heard
-/// from may work.
+/// Returns whether the pod is broken and its controller has failed to replace it. A pod on an
+/// unreachable node may still be healthy.
 fn is_stuck(set: &StatefulSet, pod: &Pod) -> bool {
     let status = set.status.as_ref();
     let is_seen = status.is_some_and(|s| s.observed_generation == set.metadata.generation);

@@ -1,7 +1,8 @@
-//! Whether this operator may act now: whether the lease still names it.
+//! Checks that this operator still holds the lease.
 //!
-//! The lease's keeper ([`crate::lease`]) tells when another operator has taken the lease, but only after it has spoken
-//! to the API server, some seconds later. In that time another operator may lead already. So each pass looks by itself, unless somebody looked a moment ago, and looks again before it restarts or deletes anything.
+//! [`crate::lease`] takes several seconds to detect a lost lease, and another operator may lead by
+//! then. Each reconcile therefore checks the lease unless a recent result is cached, and checks
+//! again before restarting or deleting anything.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -12,7 +13,7 @@ use kube::{Api, Client};
 use crate::api::ApiFailure;
 use crate::config::{LEASE_NAME, OperatorConfig};
 
-/// How long what the lease said counts: far less than a lease lasts after its holder fell silent.
+/// Cache lifetime of a lease check. Much shorter than the lease duration.
 const FRESH: Duration = Duration::from_secs(3);
 
 /// The lease as this operator last saw it.
@@ -21,9 +22,9 @@ pub(crate) struct Tenure {
     /// `None` if the operator leads without a lease.
     leases: Option<Api<Lease>>,
     identity: String,
-    /// When the lease was last known to name this operator.
+    /// When this operator was last known to hold the lease.
     seen: Mutex<Option<Instant>>,
-    /// Held by the pass that looks before it has to.
+    /// Held by the reconcile that refreshes the cached result early.
     looking: tokio::sync::Mutex<()>,
 }
 
@@ -38,16 +39,17 @@ impl Tenure {
         }
     }
 
-    /// Whether the lease names this operator, or did a moment ago.
+    /// Returns whether this operator holds the lease, using a recent result if available.
     ///
     /// # Errors
-    /// If nobody can say: then it may not act either.
+    /// If the lease cannot be read. The operator must not act in that case.
     pub(crate) async fn holds(&self) -> Result<bool, ApiFailure> {
         let seen = *self.seen.lock().unwrap_or_else(PoisonError::into_inner);
         match seen.map(|at| at.elapsed()).filter(|age| *age < FRESH) {
             None => self.holds_now().await,
             Some(age) if age < FRESH / 2 => Ok(true),
-            // One pass looks early and the others go on: else all that begin while a busy API server answers would ask.
+            // One reconcile refreshes early while the others proceed. Otherwise they would all
+            // query a slow API server concurrently.
             Some(_) => match self.looking.try_lock() {
                 Ok(_looking) => self.holds_now().await,
                 Err(_) => Ok(true),
@@ -55,7 +57,8 @@ impl Tenure {
         }
     }
 
-    /// Whether the lease names this operator: asked before something is disturbed, as a pass may take long.
+    /// Checks the lease without the cache. Call before disruptive actions, as a reconcile can be
+    /// slow.
     ///
     /// # Errors
     /// As [`Self::holds`].
@@ -66,7 +69,7 @@ impl Tenure {
         let lease = lease.map_err(|e| ApiFailure::new(format!("read Lease {LEASE_NAME}"), e))?;
         let holder = lease.and_then(|lease| lease.spec?.holder_identity);
         let holds = holder.as_deref() == Some(self.identity.as_str());
-        // As of before the question: the answer may have taken its time.
+        // Use the time of the request, because the response may have been delayed.
         *self.seen.lock().unwrap_or_else(PoisonError::into_inner) = holds.then_some(now);
         Ok(holds)
     }
@@ -96,14 +99,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_whom_the_lease_names_may_act() {
+    async fn only_lease_holder_may_act() {
         assert!(holds(Some("test")).await);
         assert!(!holds(Some("another")).await);
         assert!(!holds(None).await);
     }
 
     #[tokio::test]
-    async fn whoever_is_about_to_act_looks_again() {
+    async fn rechecks_lease_before_acting() {
         let (api, ctx) = FakeApi::start().await;
         let config = OperatorConfig {
             leader_election: true,
@@ -123,7 +126,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_answer_that_is_getting_old_is_checked() {
+    async fn refreshes_aging_result() {
         let (_api, ctx) = FakeApi::start().await;
         let config = OperatorConfig { leader_election: true, ..ctx.config.clone() };
         let tenure = Tenure::new(ctx.client.clone(), &config);
@@ -135,7 +138,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn without_election_there_is_nothing_to_ask() {
+    async fn skips_check_without_leader_election() {
         let (_, ctx) = FakeApi::start().await;
         assert!(ctx.tenure.holds().await.unwrap());
     }

@@ -1,4 +1,4 @@
-//! An API server for tests: it keeps objects by their path, takes patches as they come, and remembers requests.
+//! A fake API server that stores objects by path, accepts patches and records requests.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -25,24 +25,22 @@ pub(crate) use self::worker::{FakeWorker, REFUSED};
 
 type Objects = BTreeMap<String, Value>;
 
-/// The server's memory.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FakeApi {
     objects: Arc<Mutex<Objects>>,
     writes: Arc<Mutex<Vec<String>>>,
-    /// Whether it takes no new objects.
+    /// Whether creating objects is rejected.
     terminating: Arc<AtomicBool>,
     lists: Arc<Mutex<Vec<String>>>,
-    /// Paths of objects that are gone once they have been looked at.
+    /// Paths of objects that are removed after being read.
     going: Arc<Mutex<Vec<String>>>,
-    /// Paths of objects that nobody may make or change.
+    /// Paths for which creates and updates are rejected.
     refused: Arc<Mutex<Vec<String>>>,
     /// Notes of Events.
     notes: Arc<Mutex<Vec<String>>>,
 }
 
 impl FakeApi {
-    /// Starts the server, and gives what a reconcile may use with it.
     pub(crate) async fn start() -> (Self, Context) {
         let api = Self::default();
         let listener = tokio::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
@@ -74,23 +72,23 @@ impl FakeApi {
         self.objects.lock().unwrap().remove(path);
     }
 
-    /// Removes an object right after somebody has listed it.
+    /// Removes an object immediately after it is listed.
     pub(crate) fn remove_once_seen(&self, path: &str) {
         self.going.lock().unwrap().push(path.to_owned());
     }
 
-    /// From now on it refuses new objects, as in a namespace that is being deleted.
+    /// Starts rejecting new objects, like a terminating namespace.
     pub(crate) fn terminate(&self) {
         self.terminating.store(true, Ordering::Relaxed);
     }
 
-    /// From now on it refuses to make or change just these objects, as where a quota is used up, and to show these nodes,
-    /// NetworkPolicies and lists of schema registries. Of TLSRoutes it says that it does not know them.
+    /// Rejects creates and updates of exactly these paths, like an exhausted quota. For nodes,
+    /// NetworkPolicies and schema registry lists, rejects reads. TLSRoutes are reported as unknown.
     pub(crate) fn refuse(&self, paths: &[String]) {
         *self.refused.lock().unwrap() = paths.to_vec();
     }
 
-    /// Kinds of which objects were listed since the last call, by their paths.
+    /// Returns the paths listed since the last call.
     pub(crate) fn lists(&self) -> Vec<String> {
         std::mem::take(&mut *self.lists.lock().unwrap())
     }
@@ -157,10 +155,10 @@ async fn answer(State(api): State<FakeApi>, method: Method, uri: Uri, body: Byte
     if fixed::is_changed(&path, there.as_ref(), &sent) {
         return (StatusCode::UNPROCESSABLE_ENTITY, axum::Json(invalid())).into_response();
     }
-    // Whoever replaces an object says which version of it was read.
+    // A replace carries the resource version that was read.
     let version = |object: &Value| object.pointer("/metadata/resourceVersion").cloned();
     let is_stale = method == Method::PUT && there.as_ref().and_then(version) != version(&sent);
-    // Nor does an apply that names a UID make an object.
+    // An apply with a UID does not create the object either.
     let is_gone = api.get(path.strip_suffix("/status").unwrap_or(&path)).is_none();
     let is_stale = is_stale || (is_gone && sent["metadata"].get("uid").is_some());
     if is_stale || (method == Method::POST && there.is_some()) {
@@ -196,7 +194,7 @@ fn merge(object: &mut Value, sent: &Value) {
     match (object, sent) {
         (Value::Object(object), Value::Object(sent)) => {
             for (key, value) in sent {
-                // As a merge patch takes a key away.
+                // A null removes the key, as in a merge patch.
                 if value.is_null() {
                     object.remove(key);
                 } else {

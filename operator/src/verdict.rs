@@ -1,19 +1,19 @@
-//! What a reconcile found, and the three conditions that say it.
+//! Reconcile outcomes and their three status conditions.
 
 use crds::{Condition, ConditionStatus, ConditionType, Reason};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
-/// Longest message in a condition, in characters: status is read in tables.
+/// Maximum length of a condition message, which is displayed in tables.
 const MAX_MESSAGE_CHARS: usize = 512;
 
-/// What a reconcile found.
+/// Outcome of a reconcile.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
-    /// The object is as the spec asks, and serves.
+    /// The object matches its spec and is serving.
     Ready(Reason, String),
-    /// It will be, by itself.
+    /// The object is progressing without intervention.
     Working(Reason, String),
-    /// Somebody must change something.
+    /// Manual intervention is required.
     Stalled(Reason, String),
 }
 
@@ -30,14 +30,12 @@ impl Verdict {
         Self::Stalled(reason, message.into())
     }
 
-    /// Its reason.
     pub(crate) fn reason(&self) -> Reason {
         match self {
             Self::Ready(reason, _) | Self::Working(reason, _) | Self::Stalled(reason, _) => *reason,
         }
     }
 
-    /// Its message.
     pub(crate) fn message(&self) -> &str {
         match self {
             Self::Ready(_, message) | Self::Working(_, message) | Self::Stalled(_, message) => {
@@ -46,7 +44,7 @@ impl Verdict {
         }
     }
 
-    /// The conditions that say it. A transition time is kept where the status stays the same.
+    /// Converts to conditions, preserving the transition time of each unchanged status.
     pub(crate) fn conditions(
         &self,
         before: &[Condition],
@@ -84,7 +82,7 @@ impl Verdict {
     }
 }
 
-/// Whether the conditions say `Ready=True` of this generation.
+/// Returns whether `Ready=True` holds for this generation.
 pub(crate) fn is_ready(conditions: &[Condition], generation: Option<i64>) -> bool {
     conditions.iter().any(|c| {
         c.type_ == ConditionType::Ready.as_str()
@@ -93,14 +91,14 @@ pub(crate) fn is_ready(conditions: &[Condition], generation: Option<i64>) -> boo
     })
 }
 
-/// Whether the conditions say that somebody must change something.
+/// Returns whether the object requires manual intervention.
 pub(crate) fn is_stalled(conditions: &[Condition]) -> bool {
     let is_true = |c: &Condition| c.status == ConditionStatus::True.as_str();
     conditions.iter().any(|c| c.type_ == ConditionType::Stalled.as_str() && is_true(c))
 }
 
-/// An object that was as its spec asks does not stop being so because its cluster cannot be asked just now: a restart of a broker must
-/// not turn every topic and user over.
+/// Keeps an object ready while its cluster is unreachable, so that a broker restart does not flip
+/// every topic and user.
 pub(crate) fn keep_ready(
     before: &[Condition],
     generation: Option<i64>,
@@ -114,7 +112,7 @@ pub(crate) fn keep_ready(
     Verdict::ready(ready.map(|c| c.message.clone()).unwrap_or_default())
 }
 
-/// The first line, cut to what fits.
+/// Returns the first line, truncated to the limit.
 fn shorten(message: &str) -> String {
     let line = message.trim().lines().next().unwrap_or_default();
     if line.chars().count() <= MAX_MESSAGE_CHARS {
@@ -153,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn every_verdict_is_what_kstatus_should_say() {
+    fn verdicts_map_to_expected_kstatus() {
         let say = |v: Verdict| kstatus(3, Some(3), &v.conditions(&[], Some(3), at(1)));
         assert_eq!(say(Verdict::ready("fine")), "Current");
         assert_eq!(say(Verdict::working(Reason::PodsNotReady, "wait")), "InProgress");
@@ -163,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn all_three_conditions_are_always_there() {
+    fn always_sets_all_three_conditions() {
         for verdict in [
             Verdict::ready(""),
             Verdict::working(Reason::Applying, ""),
@@ -189,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn ready_speaks_of_one_generation() {
+    fn readiness_is_per_generation() {
         let conditions = Verdict::ready("c").conditions(&[], Some(1), at(3));
         assert!(is_ready(&conditions, Some(1)));
         assert!(!is_ready(&conditions, Some(2)));

@@ -1,17 +1,15 @@
-//! How long a controller waits after one of its watches has failed.
+//! Backoff after a failed watch.
 //!
-//! kube's own ([`kube::runtime::watcher::DefaultBackoff`]) grows to half a minute, and while it waits *none* of a
-//! controller's watches is read. After the API server was away each of them fails once or twice more ("too old resource
-//! version"), one after the other, and the operator is blind for minutes. One failed request in this time from each
-//! controller is no burden for any API server.
+//! [`kube::runtime::watcher::DefaultBackoff`] grows to 30 seconds and pauses *all* of a
+//! controller's watches. After an API server outage, each watch in turn fails once or twice more
+//! ("too old resource version"), delaying events for minutes. The shorter backoff adds negligible
+//! load.
 
 use std::time::Duration;
 
 use backoff::{Backoff, jitter};
 
-/// First wait.
 const MIN: Duration = Duration::from_millis(250);
-/// Longest wait.
 const MAX: Duration = Duration::from_secs(2);
 
 /// Doubles from [`MIN`] to [`MAX`] while watches fail, with up to a quarter of jitter.
@@ -45,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_grows_to_seconds_and_never_ends() {
+    fn backoff_is_capped_and_never_exhausted() {
         let mut backoff = WatchBackoff::default();
         let waits: Vec<Duration> = backoff.by_ref().take(1_000).collect();
         assert!(waits[0] < Duration::from_millis(313), "{:?}", waits[0]);

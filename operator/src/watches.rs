@@ -1,7 +1,8 @@
-//! What the controllers watch, and which objects a change of another one concerns.
+//! Controller watches and mappings between related objects.
 //!
-//! An object that does not read as its kind, as after a downgrade, must not end a watch: nothing of its kind would be seen any more, in any
-//! namespace. So every watch takes objects as [`Guarded`]. The controller of the kind says in the log and in the status what is wrong.
+//! An object that fails to deserialize, for example after a downgrade, must not break the watch for
+//! its whole kind. Every watch therefore uses [`Guarded`], and the kind's controller reports the
+//! error in the log and status.
 
 use crds::Topic;
 use crds::cluster::resource::Cluster;
@@ -24,7 +25,7 @@ use crate::labels::MANAGED_SELECTOR;
 use crate::user::cluster_namespace;
 use crate::watch_backoff::WatchBackoff;
 
-/// Where the controllers look.
+/// Scope of the controllers' watches.
 pub(crate) struct Scope {
     pub(crate) client: Client,
     pub(crate) namespace: Option<String>,
@@ -49,12 +50,13 @@ impl Scope {
     where
         K: Namespaced + Send + Sync + 'static,
     {
-        // The cache takes a list when it is complete, and the pass for an object of an earlier page would have missed it.
+        // The cache applies only complete lists, so a reconcile triggered by an earlier page would
+        // miss its object.
         let in_one_page = watcher::Config { page_size: None, ..any() };
         Controller::new(self.api::<K>(), in_one_page).trigger_backoff(WatchBackoff::default())
     }
 
-    /// Adds the watches of a kind that owns StatefulSets. Changes of pods show in them.
+    /// Adds the watches for a kind that owns StatefulSets, whose status reflects pod changes.
     pub(crate) fn owning_pods<K>(
         &self,
         controller: Controller<Guarded<K>>,
@@ -82,8 +84,8 @@ impl Scope {
     }
 }
 
-/// Maps a change of a broker's pod or volume to its cluster. StatefulSets show most of it, but not that a pod has got a
-/// node, whose zone it must learn before its container starts, nor that a volume is lost or not wanted any more.
+/// Maps a broker's pod or volume to its cluster. StatefulSets do not reflect a lost or unwanted
+/// volume, or the scheduling of a pod, which needs its zone before its container starts.
 pub(crate) fn of_cluster<K: Resource>(object: K) -> Option<ObjectRef<Guarded<Cluster>>> {
     let metadata = object.meta();
     let name = metadata.labels.as_ref()?.get(cluster::OWNER_KEY)?;
@@ -172,9 +174,9 @@ mod tests {
         json!({"apiVersion": crds::API_VERSION, "kind": kind, "metadata": {"name": name, "namespace": "shop"}, "spec": spec})
     }
 
-    /// What a controller that watches Clusters beside its own kind gets to see.
+    /// Covers controllers with a secondary watch on Clusters.
     #[tokio::test]
-    async fn an_object_that_does_not_read_hides_no_other() {
+    async fn malformed_object_does_not_hide_others() {
         let (api, ctx) = FakeApi::start().await;
         let path = "/apis/vltava.dev/v1alpha1/namespaces/shop/clusters";
         api.put(&format!("{path}/a"), object("Cluster", "a", json!({"fromTheFuture": 1})));
@@ -193,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn those_that_refer_to_an_object_learn_of_its_change_whether_or_not_it_reads() {
+    fn malformed_object_still_triggers_referrers() {
         let (store, mut writer) = reflector::store::<Guarded<Topic>>();
         let topic = |name: &str, cluster: &str| -> Guarded<Topic> {
             let spec = json!({"clusterRef": {"name": cluster}});

@@ -1,6 +1,6 @@
-//! What Kubernetes knows of the kind beside its spec: names, columns, and rules of the whole object.
+//! CRD metadata: names, printer columns and object-level validation rules.
 
-/// Makes `Cluster` of a `ClusterSpec`: of today's, and of that of release 0.1.
+/// Derives `Cluster` from the current or the release 0.1 `ClusterSpec`.
 macro_rules! cluster {
     ($($spec:tt)*) => {
         #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, kube::CustomResource)]

@@ -1,4 +1,4 @@
-//! Further listeners of a Cluster: for clients outside Kubernetes, or with another way to log in.
+//! Additional listeners, for external clients or other authentication methods.
 
 use std::collections::BTreeMap;
 
@@ -8,59 +8,64 @@ use serde::{Deserialize, Serialize};
 use super::network::Peer;
 use super::security::ListenerAuthentication;
 
-/// A listener. Each has TLS. A change of an address or of the way to log in restarts the brokers, one at a time.
+/// A TLS listener. Changing its address or authentication triggers a rolling restart of the
+/// brokers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Listener {
-    /// Its name, from which those of its Services grow: lower case letters and digits.
+    /// Listener name, used in the names of its Services. Lowercase letters and digits only.
     #[schemars(length(min = 1, max = 11), regex(pattern = r"^[a-z][a-z0-9]*$"))]
     pub name: String,
-    /// How clients reach the brokers. `internal`: inside Kubernetes. `nodePort`: at a port of each broker's node. `loadBalancer`: by a
-    /// load balancer for each broker. `tlsRoute` and `ingress`: by host names, through one Gateway or Ingress controller that passes TLS
-    /// through. `portForward`: at localhost, by the commands that the status shows.
+    /// How the listener is exposed. `internal`: inside Kubernetes. `nodePort`: on a port of each
+    /// broker's node. `loadBalancer`: through one load balancer per broker. `tlsRoute` and
+    /// `ingress`: by host name, through a Gateway or Ingress controller with TLS passthrough.
+    /// `portForward`: on localhost, using the commands in the status.
     #[serde(rename = "type")]
     pub type_: ListenerType,
-    /// The port on which the brokers listen, and that of its Services.
+    /// Port of the brokers and of the listener's Services.
     #[schemars(range(min = 1024, max = 65535))]
     pub port: i32,
-    /// How clients prove who they are: by a User's password (`scram`) or certificate (`tls`), or by a signed token (`oauth`).
+    /// Authentication method: a User's password (`scram`), a User's certificate (`tls`), or a
+    /// signed token (`oauth`).
     #[serde(default)]
     pub authentication: ListenerAuthentication,
-    /// Whose tokens are accepted, with `authentication: oauth`.
+    /// Token validation settings for `authentication: oauth`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub oauth: Option<OAuth>,
-    /// A Secret with `tls.crt` and `tls.key` that the brokers present on this listener. Default: a certificate of the cluster's authority.
+    /// Secret with the `tls.crt` and `tls.key` that brokers present on this listener. Default: a
+    /// certificate issued by the cluster CA.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub certificate_secret: Option<String>,
-    /// The host under which clients find a broker; `{id}` stands for its id. `tlsRoute` and `ingress` need it.
+    /// Advertised host of each broker. `{id}` is replaced by the broker ID. Required for `tlsRoute`
+    /// and `ingress`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub advertised_host: Option<String>,
-    /// The port under which clients find a broker. Default: that of its Service, and 443 for `tlsRoute` and `ingress`. With
-    /// `portForward` the broker's id is added to it.
+    /// Advertised port of each broker. Default: the Service port, or 443 for `tlsRoute` and
+    /// `ingress`. With `portForward`, the broker ID is added to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub advertised_port: Option<i32>,
-    /// The address that clients begin with. `tlsRoute` and `ingress` need its `host`.
+    /// Bootstrap address. `host` is required for `tlsRoute` and `ingress`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bootstrap: Option<Endpoint>,
-    /// What differs for single brokers.
+    /// Per-broker overrides.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1000), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["id"]))]
     pub brokers: Vec<BrokerEndpoint>,
-    /// Annotations of its Services, or of its TLSRoutes or Ingresses.
+    /// Annotations for the listener's Services, TLSRoutes or Ingresses.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub annotations: BTreeMap<String, String>,
     /// The Gateway of a `tlsRoute` listener.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gateway: Option<GatewayRef>,
-    /// The class of the Ingresses of an `ingress` listener.
+    /// IngressClass of an `ingress` listener.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub ingress_class_name: Option<String>,
-    /// Who may connect, as in a NetworkPolicy. Default: everybody.
+    /// Peers allowed to connect, as in a NetworkPolicy. Default: all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub from: Vec<Peer>,
@@ -93,11 +98,11 @@ pub struct Endpoint {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub port: Option<i32>,
-    /// The node port of its Service. Default: Kubernetes chooses one.
+    /// Node port of the Service. Default: allocated by Kubernetes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub node_port: Option<i32>,
-    /// Annotations beside those of the listener.
+    /// Annotations in addition to the listener's.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub annotations: BTreeMap<String, String>,
 }
@@ -107,7 +112,7 @@ pub struct Endpoint {
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct BrokerEndpoint {
-    /// Id of the broker.
+    /// Broker ID.
     #[schemars(range(min = 0))]
     pub id: i32,
     /// The host that the broker advertises.
@@ -118,11 +123,11 @@ pub struct BrokerEndpoint {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub port: Option<i32>,
-    /// The node port of its Service. Default: Kubernetes chooses one.
+    /// Node port of the Service. Default: allocated by Kubernetes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub node_port: Option<i32>,
-    /// Annotations beside those of the listener.
+    /// Annotations in addition to the listener's.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub annotations: BTreeMap<String, String>,
 }
@@ -135,28 +140,28 @@ pub struct GatewayRef {
     /// Name of the Gateway.
     #[schemars(length(min = 1, max = 253))]
     pub name: String,
-    /// Its namespace. Default: that of the Cluster.
+    /// Namespace of the Gateway. Default: the Cluster's namespace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63))]
     pub namespace: Option<String>,
-    /// Which of its listeners is meant. Default: each that fits.
+    /// Name of the Gateway listener to attach to. Default: all compatible listeners.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub section_name: Option<String>,
 }
 
-/// Whose tokens are accepted.
+/// OAuth token validation settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct OAuth {
-    /// Where the issuer publishes the keys that sign its tokens.
+    /// URL of the issuer's JSON Web Key Set.
     #[schemars(length(min = 1, max = 2048), regex(pattern = r"^https?://"))]
     pub jwks_url: String,
-    /// The claim `iss` that a token must have.
+    /// Required value of the `iss` claim.
     #[schemars(length(min = 1, max = 2048))]
     pub issuer: String,
-    /// A value that the claim `aud` of a token must have.
+    /// Value that the `aud` claim must contain.
     #[schemars(length(min = 1, max = 2048))]
     pub audience: String,
     /// The claim that names the user. Default: `sub`.

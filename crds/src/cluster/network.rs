@@ -1,22 +1,26 @@
-//! Who may connect to the brokers.
+//! Network access to the brokers.
 
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The NetworkPolicy of the brokers. Once the mode is `required`, only brokers and the operator reach port 9092.
+/// The NetworkPolicy of the brokers. Once the mode is `required`, only brokers and the operator
+/// reach port 9092.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct NetworkRules {
-    /// Who may connect to the listeners `scram` and `mtls`, beside the operator's workers. Default: everybody. On the way back from
-    /// `required`, peers that are named here also reach port 9092, where they may do everything without a login.
+    /// Peers allowed to connect to the `scram` and `mtls` listeners, in addition to
+    /// operator-managed workers. Default: all. When the mode is lowered from `required`, listed
+    /// peers also get full, unauthenticated access on port 9092.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub clients_from: Vec<Peer>,
-    /// Who may connect to the admin port to read metrics, beside brokers and the operator. Default: everybody while the mode is `required`,
-    /// when all else on that port needs a login. On the way back only peers that are named here are admitted, and they need no login.
+    /// Peers allowed to read metrics from the admin port, in addition to brokers and the operator.
+    /// Default: all while the mode is `required`, in which the port's other endpoints require
+    /// authentication. When the mode is lowered, only listed peers are admitted, without
+    /// authentication.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub metrics_from: Vec<Peer>,
@@ -27,23 +31,23 @@ pub struct NetworkRules {
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Peer {
-    /// Namespaces. Default: that of the Cluster.
+    /// Selects namespaces. Default: the Cluster's namespace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub namespace_selector: Option<Selector>,
-    /// Pods in those namespaces. Default: all.
+    /// Selects pods in those namespaces. Default: all pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod_selector: Option<Selector>,
-    /// Addresses, instead of the selectors.
+    /// An IP range, as an alternative to the selectors.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ip_block: Option<IpBlock>,
 }
 
-/// Selects by labels.
+/// A label selector.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Selector {
-    /// Labels that must all be there. Without any, everything is selected.
+    /// Labels that must all match. An empty map selects everything.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub match_labels: BTreeMap<String, String>,
 }

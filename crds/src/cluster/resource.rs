@@ -1,4 +1,4 @@
-//! The resource as it is today.
+//! The current resource types.
 
 use std::collections::BTreeMap;
 
@@ -13,18 +13,19 @@ use crate::config;
 use crate::pod::PodSettings;
 
 super::kind::cluster! {
-    /// What the cluster should be.
+    /// Desired state of the cluster.
     #[derive(JsonSchema)]
     #[non_exhaustive]
     pub struct ClusterSpec {
-        /// The brokers.
+        /// Broker count, storage and resources.
         #[serde(default)]
         pub brokers: Brokers,
-        /// Broker configuration, by Kafka's keys, such as `auto.create.topics.enable` or `log.retention.hours`.
-        /// Addresses, ids, racks and folders are the operator's and may not be set here. From three brokers on, unless
-        /// `default.replication.factor` is set, it is 3, and so is that of the offsets topic, with
-        /// `min.insync.replicas` 2. Some keys, such as `message.max.bytes`, are set without a restart. Another
-        /// change restarts the brokers, one at a time, when they say that it is safe.
+        /// Kafka broker configuration, such as `auto.create.topics.enable` or
+        /// `log.retention.hours`. Addresses, IDs, racks and directories are managed by the operator
+        /// and cannot be set. With three or more brokers and no `default.replication.factor`,
+        /// topics and the offsets topic default to 3 replicas and `min.insync.replicas` 2. Some
+        /// keys, such as `message.max.bytes`, apply without a restart. Other changes restart the
+        /// brokers one at a time, when it is safe.
         #[serde(
             default,
             skip_serializing_if = "BTreeMap::is_empty",
@@ -32,50 +33,52 @@ super::kind::cluster! {
         )]
         #[schemars(schema_with = "config_schema")]
         pub config: BTreeMap<String, String>,
-        /// How partitions move between the brokers, whatever they move for.
+        /// Settings for all partition reassignments.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub rebalance: Option<ClusterRebalance>,
-        /// Container image of the brokers. Default: the image that the operator was installed with when the
-        /// brokers were created; an upgrade of the operator does not change it and so restarts nothing. An image that
-        /// was written here and is taken away again gives way to the one that the operator is installed with by then.
+        /// Container image of the brokers. Default: the operator's default image at the time the
+        /// brokers were created, so upgrading the operator does not restart them. Removing this
+        /// field switches to the operator's current default.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(length(min = 1, max = 512))]
         pub image: Option<String>,
         /// Encryption, authentication and authorization.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub security: Option<Security>,
-        /// Further listeners of a protected cluster, beside `scram` and `mtls`: for clients outside Kubernetes, or with tokens.
+        /// Listeners of a secured cluster in addition to `scram` and `mtls`, for external clients
+        /// or token authentication.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schemars(length(max = 16), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
         pub listeners: Vec<Listener>,
         /// Labels, placement and other settings of the pods.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub pod: Option<PodSettings>,
-        /// A REST proxy at `NAME-rest-proxy:8082`. Taking the field away removes it.
+        /// Deploys a REST proxy at `NAME-rest-proxy:8082`. Removing the field deletes the proxy.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub rest_proxy: Option<RestProxy>,
     }
 }
 
-/// What the cluster is.
+/// Observed state of the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct ClusterStatus {
-    /// The fields that release 0.1 has too.
+    /// Fields shared with release 0.1.
     #[serde(flatten)]
     pub common: super::ClusterStatus,
-    /// How clients are let in. A cluster that is open to everybody has none.
+    /// Security status. Absent if security is disabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub security: Option<SecurityStatus>,
-    /// The version that the brokers reported when all of them last served; several are separated by commas.
+    /// Broker version, as of the last time all brokers were serving. Multiple versions are
+    /// separated by commas.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
-    /// The operator's default image, while brokers keep an earlier default. As the value of the annotation `vltava.dev/upgrade-to`, it
-    /// moves them to it.
+    /// The operator's default image, if the brokers run an older default. To upgrade, set the
+    /// `vltava.dev/upgrade-to` annotation to this value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub available_image: Option<String>,
-    /// The REST proxy, while there is one.
+    /// Status of the REST proxy, if deployed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rest_proxy: Option<RestProxyStatus>,
 }

@@ -1,11 +1,11 @@
 //! Deprecated resource types of release 0.1, re-exported at their original paths.
 //!
-//! Items inherit `#[deprecated]` from their module. This also covers the types that `CustomResource`
-//! generates, and keeps the `deprecated` keyword out of derived schemas.
+//! Items inherit `#[deprecated]` from their module. This also covers the types that
+//! `CustomResource` generates, and keeps the `deprecated` keyword out of derived schemas.
 
 #![allow(deprecated)]
 
-/// There is one definition of the kind, whichever type is asked for it.
+/// Both versions of the type produce the same schema.
 macro_rules! same_schema {
     ($name:ident) => {
         impl schemars::JsonSchema for $name {

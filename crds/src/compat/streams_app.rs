@@ -1,5 +1,6 @@
-//! The types of release 0.1, for programs that are written against them. They do not grow, and refuse what came later: that is in
-//! [`crate::streams_app::resource`] and [`app_spec`], where the fields are explained.
+//! The types of release 0.1, for programs that are written against them. They do not grow, and
+//! refuse what came later: that is in [`crate::streams_app::resource`] and [`app_spec`], where the
+//! fields are explained.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -33,7 +34,7 @@ crate::streams_app::kind::streams_app! {
     }
 }
 
-/// Both have the same YAML. It fails for a step without exactly one operation.
+/// Both types serialize identically. Fails unless every step has exactly one operation.
 impl TryFrom<&StreamsAppSpec> for resource::StreamsAppSpec {
     type Error = serde_json::Error;
 
@@ -45,7 +46,7 @@ impl TryFrom<&StreamsAppSpec> for resource::StreamsAppSpec {
 same_schema!(StreamsAppSpec);
 
 impl StreamsAppSpec {
-    /// Every topic that the application reads or writes by name, without its internal ones.
+    /// Returns all input and output topics, excluding internal ones.
     pub fn topics(&self) -> impl Iterator<Item = &str> {
         let sources = self.sources.iter().map(|s| s.topic.as_str());
         let tables = self.tables.iter().map(|t| t.topic.as_str());

@@ -1,4 +1,4 @@
-//! The resource as it is today.
+//! The current resource types.
 
 use std::collections::BTreeMap;
 
@@ -12,22 +12,24 @@ use crate::pod::PodSettings;
 use crate::user::access::Access;
 
 super::kind::connect! {
-    /// What the worker group should be.
+    /// Desired state of the worker group.
     #[derive(JsonSchema)]
     #[non_exhaustive]
     pub struct ConnectSpec {
         /// Cluster that the workers use.
         pub cluster_ref: LocalRef,
-        /// Number of workers, which share the tasks. Going from one to several, or back, restarts the first. `vltava up` runs one.
+        /// Number of workers. Scaling between one and several restarts the first worker.
+        /// `vltava up` always runs one.
         #[serde(default = "one")]
         #[schemars(range(min = 1, max = 1000))]
         pub replicas: i32,
-        /// Volume of each worker, mounted at `/var/lib/vltava`. The file connectors' relative paths resolve in its
-        /// folder `files`, so a task that moves to another worker finds other files. It is kept when the Connect is deleted.
+        /// Volume of each worker, mounted at `/var/lib/vltava` and retained when the Connect is
+        /// deleted. File connectors resolve relative paths in its `files` directory, so a task that
+        /// moves to another worker sees different files.
         #[serde(default)]
         pub storage: Storage,
-        /// Worker configuration, by Kafka Connect's keys, such as `value.converter`. Addresses and `group.id` are
-        /// the operator's and may not be set here. A change restarts the workers.
+        /// Kafka Connect worker configuration, such as `value.converter`. Addresses and `group.id`
+        /// are managed by the operator and cannot be set. Changes restart the workers.
         #[serde(
             default,
             skip_serializing_if = "BTreeMap::is_empty",
@@ -35,16 +37,18 @@ super::kind::connect! {
         )]
         #[schemars(schema_with = "config_schema")]
         pub config: BTreeMap<String, String>,
-        /// Container image of the workers. Default: the image that the operator was installed with when the
-        /// workers were created; an upgrade of the operator does not change it and so restarts nothing. An image that
-        /// was written here and is taken away again gives way to the one that the operator is installed with by then.
+        /// Container image of the workers. Default: the operator's default image at the time the
+        /// workers were created, so upgrading the operator does not restart them. Removing this
+        /// field switches to the operator's current default.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(length(min = 1, max = 512))]
         pub image: Option<String>,
-        /// CPU and memory of each worker. Default: 100m and 128Mi are requested, 1Gi is the limit.
+        /// CPU and memory of each worker. Default: requests of 100m and 128Mi, and a 1Gi memory
+        /// limit.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub resources: Option<Resources>,
-        /// Rights on a protected cluster, beside those that the operator finds in the Connectors: for connectors that are made over REST.
+        /// Permissions on a secured cluster in addition to those derived from Connectors. Use this
+        /// for connectors created over REST.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub access: Option<Access>,
         /// Labels, placement and other settings of the pods.
@@ -54,7 +58,7 @@ super::kind::connect! {
 }
 
 impl ConnectSpec {
-    /// One worker of a cluster, with every default.
+    /// Creates a single-worker spec with default settings.
     #[must_use]
     pub fn new(cluster_ref: LocalRef) -> Self {
         Self {

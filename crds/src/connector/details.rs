@@ -1,4 +1,4 @@
-//! What annotations ask of a Connector, and the fields of its status that answer them.
+//! Connector annotations and the status fields that report their results.
 
 use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, Schema};
@@ -7,49 +7,53 @@ use serde_json::Value;
 
 /// Annotation: each new value restarts the connector and its tasks once.
 pub const RESTART: &str = "vltava.dev/restart";
-/// Annotation: with `true`, a connector or task that has failed for good is restarted, after longer and longer waits.
+/// Annotation: if `true`, permanently failed connectors and tasks are restarted with increasing
+/// backoff.
 pub const AUTO_RESTART: &str = "vltava.dev/auto-restart";
 /// Annotation: each new value deletes the offsets of a stopped connector once.
 pub const RESET_OFFSETS: &str = "vltava.dev/reset-offsets";
-/// Annotation: each new value, in the form of [`ConnectorDetails::offsets`], is written once to the offsets of a stopped connector.
+/// Annotation: each new value, in the form of [`ConnectorDetails::offsets`], is written once to the
+/// offsets of a stopped connector.
 pub const ALTER_OFFSETS: &str = "vltava.dev/alter-offsets";
 
-/// The fields of a Connector's status beside those of [`super::ConnectorStatus`]. They are written apart from those, by a merge patch: a
-/// request is recorded before it is sent. `None` is written as null, which removes a field.
+/// Status fields in addition to [`super::ConnectorStatus`]. They are written by a separate merge
+/// patch, so that a request is recorded before it is sent. `None` serializes as null, which removes
+/// the field.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct ConnectorDetails {
-    /// Tasks that the connector has. It may use fewer than `tasksMax`.
+    /// Number of tasks, which may be less than `tasksMax`.
     pub task_count: Option<i32>,
-    /// The committed offsets while the connector is paused or stopped, as JSON that the annotation `vltava.dev/alter-offsets` takes.
+    /// Committed offsets of a paused or stopped connector, as JSON accepted by the
+    /// `vltava.dev/alter-offsets` annotation.
     pub offsets: Option<String>,
-    /// The last request by the annotation `vltava.dev/restart`.
+    /// The last request from the `vltava.dev/restart` annotation.
     pub restart: Option<Request>,
-    /// The last request by the annotation `vltava.dev/reset-offsets`.
+    /// The last request from the `vltava.dev/reset-offsets` annotation.
     pub reset_offsets: Option<Request>,
-    /// The last request by the annotation `vltava.dev/alter-offsets`.
+    /// The last request from the `vltava.dev/alter-offsets` annotation.
     pub alter_offsets: Option<Request>,
-    /// Recent restarts because of the annotation `vltava.dev/auto-restart`.
+    /// Recent restarts triggered by the `vltava.dev/auto-restart` annotation.
     pub auto_restart: Option<AutoRestart>,
 }
 
-/// A request by an annotation, and what came of it.
+/// An annotation request and its result.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Request {
     /// The annotation's value, or a hash of a long one.
     pub id: String,
-    /// `Sent`: the workers have not answered. `Done` or `Failed`. `Skipped`: the object was created with the annotation, or the
-    /// annotation has had this value before.
+    /// `Sent` (awaiting a response), `Done`, `Failed` or `Skipped`. A request is skipped if the
+    /// object was created with the annotation or the value was used before.
     pub result: RequestResult,
-    /// Why it failed, or has no answer.
+    /// Reason for a failure or missing response.
     pub message: Option<String>,
-    /// Ids of up to 16 requests before this one, the latest first. None of them is carried out again.
+    /// IDs of up to 16 earlier requests, newest first. These are not executed again.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier: Vec<String>,
 }
 
-/// What came of a request.
+/// Result of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum RequestResult {
     Sent,
@@ -58,12 +62,12 @@ pub enum RequestResult {
     Skipped,
 }
 
-/// Restarts that the operator has made by itself.
+/// Automatic restarts by the operator.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AutoRestart {
-    /// Restarts in a row.
+    /// Number of consecutive restarts.
     pub count: i32,
-    /// Time of the last one, in RFC 3339.
+    /// Time of the last restart, in RFC 3339 format.
     pub last: String,
 }
 

@@ -1,6 +1,6 @@
-//! What Kubernetes knows of the kind beside its spec: names, columns, and rules of the whole object.
+//! CRD metadata: names, printer columns and object-level validation rules.
 
-/// Makes `Connector` of a `ConnectorSpec`: of today's, and of that of release 0.1.
+/// Derives `Connector` from the current or the release 0.1 `ConnectorSpec`.
 macro_rules! connector {
     ($($spec:tt)*) => {
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, kube::CustomResource)]

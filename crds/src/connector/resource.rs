@@ -1,4 +1,4 @@
-//! The resource: a connector, and where it runs.
+//! The current resource types.
 
 use std::collections::BTreeMap;
 
@@ -12,29 +12,31 @@ use crate::pod::Placement;
 use crate::user::access::Access;
 
 super::kind::connector! {
-    /// What the connector should be.
+    /// Desired state of the connector.
     #[derive(JsonSchema)]
     #[non_exhaustive]
     pub struct ConnectorSpec {
-        /// Connect that runs the connector. A Connector has either this or `workers`.
+        /// Connect that runs the connector. Set either this or `workers`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub connect_ref: Option<LocalRef>,
-        /// Workers that run this connector and no other. The operator makes the Connect `NAME-workers` for them, which goes with the
-        /// Connector; its topics and volumes stay.
+        /// Dedicated workers for this connector. The operator creates the Connect `NAME-workers`
+        /// and deletes it with the Connector. Its topics and volumes are retained.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub workers: Option<Workers>,
-        /// Class of the connector, by Kafka's name (`org.apache.kafka.connect.file.FileStreamSourceConnector`) or
-        /// the short one (`FileStreamSource`).
+        /// Connector class, as a full name
+        /// (`org.apache.kafka.connect.file.FileStreamSourceConnector`) or an alias
+        /// (`FileStreamSource`).
         #[schemars(length(min = 1, max = 256))]
         pub class: String,
-        /// Most tasks that the connector may use. `kubectl scale` sets it.
+        /// Maximum number of tasks. Can be set with `kubectl scale`.
         #[serde(default = "one")]
         #[schemars(range(min = 1, max = 1000))]
         pub tasks_max: i32,
-        /// `running` works; `paused` keeps tasks and stops work; `stopped` gives the tasks up.
+        /// Target state. `running` processes records, `paused` keeps the tasks idle, and `stopped`
+        /// removes them.
         #[serde(default)]
         pub state: ConnectorState,
-        /// The connector's configuration, by its own keys, such as `topics` or `file`.
+        /// Connector-specific configuration, such as `topics` or `file`.
         #[serde(
             default,
             skip_serializing_if = "BTreeMap::is_empty",
@@ -42,13 +44,15 @@ super::kind::connector! {
         )]
         #[schemars(schema_with = "config_schema")]
         pub config: BTreeMap<String, String>,
-        /// Rights on a protected cluster, beside those that the operator finds in `config`. All connectors of a Connect share their rights.
+        /// Permissions on a secured cluster in addition to those derived from `config`. All
+        /// connectors of a Connect share their permissions.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub access: Option<Access>,
     }
 }
 
-/// Workers of one connector. They have no image, configuration or Secrets: those take the right to edit a Connect.
+/// Dedicated workers of one connector. Setting an image, configuration or Secrets requires
+/// permission to edit a Connect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
@@ -59,19 +63,20 @@ pub struct Workers {
     #[serde(default = "one")]
     #[schemars(range(min = 1, max = 1000))]
     pub replicas: i32,
-    /// Volume of each worker, as that of a Connect. It is kept when the Connector is deleted.
+    /// Volume of each worker, as in a Connect. It is retained when the Connector is deleted.
     #[serde(default)]
     pub storage: Storage,
-    /// CPU and memory of each worker. Default: 100m and 128Mi are requested, 1Gi is the limit.
+    /// CPU and memory of each worker. Default: requests of 100m and 128Mi, and a 1Gi memory limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<Resources>,
-    /// Where the workers run. Other settings of pods take the right to edit the Connect.
+    /// Pod placement. Other pod settings require permission to edit the Connect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod: Option<Placement>,
 }
 
 impl Connector {
-    /// Name of the Connect that runs it. `None` unless it has exactly one of `connectRef` and `workers`.
+    /// Returns the name of the connector's Connect, or `None` unless exactly one of `connectRef`
+    /// and `workers` is set.
     #[must_use]
     pub fn connect_name(&self) -> Option<String> {
         match (&self.spec.connect_ref, &self.spec.workers) {
@@ -82,7 +87,7 @@ impl Connector {
     }
 }
 
-/// Name of the Connect that the operator makes for a Connector with `workers`.
+/// Returns the name of the Connect created for a Connector with `workers`.
 #[must_use]
 pub fn workers_name(connector: &str) -> String {
     format!("{connector}-workers")

@@ -1,4 +1,4 @@
-//! The rules of a whole Connector.
+//! Object-level validation rules of a Connector.
 
 use kube::core::Rule;
 
@@ -10,7 +10,7 @@ pub(crate) fn one_place() -> Rule {
     )
 }
 
-/// Also before the connector exists, since its workers may.
+/// Applies even before the connector exists, since its workers may already exist.
 pub(crate) fn same_kind_of_place() -> Rule {
     Rule::new("has(self.spec.workers) == has(oldSelf.spec.workers)").field_path(".spec.workers").message(
         "workers cannot be added or removed: offsets live with the workers; create another Connector instead",
@@ -47,7 +47,7 @@ pub(crate) fn name_of_a_service() -> Rule {
     )
 }
 
-/// With `-workers` behind it, it is the name of a Connect, which has at most 40.
+/// The name plus `-workers` must fit a Connect's 40-character limit.
 pub(crate) fn short_name() -> Rule {
     Rule::new("!has(self.spec.workers) || size(self.metadata.name) <= 32").message(
         "the name of a Connector with workers has at most 32 characters: the names of its pods \

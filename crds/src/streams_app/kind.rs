@@ -1,6 +1,6 @@
-//! What Kubernetes knows of the kind beside its spec: names, columns, and rules of the whole object.
+//! CRD metadata: names, printer columns and object-level validation rules.
 
-/// Makes `StreamsApp` of a `StreamsAppSpec`: of today's, and of that of release 0.1.
+/// Derives `StreamsApp` from the current or the release 0.1 `StreamsAppSpec`.
 macro_rules! streams_app {
     ($($spec:tt)*) => {
         #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, kube::CustomResource)]
@@ -78,7 +78,7 @@ macro_rules! streams_app {
         $($spec)*
 
         impl StreamsApp {
-            /// Kafka Streams' `application.id`.
+            /// Returns the Kafka Streams `application.id`.
             #[must_use]
             pub fn application_id(&self) -> &str {
                 match (&self.spec.application_id, &self.metadata.name) {

@@ -1,8 +1,8 @@
 //! `StreamsApp`: a Kafka Streams application described in YAML, with CEL expressions.
 //!
-//! [`resource`] is the kind; what the application reads, does and writes is specified by [`app_spec`]. The JSON of its spec is what
-//! the Streams worker reads. But for the status, the types of this module itself and of [`input`], [`pipeline`], [`step`] and
-//! [`test`](mod@test) are those of release 0.1.
+//! [`resource`] defines the kind, and [`app_spec`] defines the topology. The Streams worker reads
+//! the spec as JSON. Except for the status, the types in this module and in [`input`],
+//! [`pipeline`], [`step`] and [`test`](mod@test) are the release 0.1 types.
 
 pub(crate) mod kind;
 pub mod resource;

@@ -1,15 +1,15 @@
-//! What an application is.
+//! StreamsApp status.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::condition::Condition;
 
-/// What the application is.
+/// Observed state of the application.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct StreamsAppStatus {
-    /// The `metadata.generation` that this status speaks of.
+    /// The `metadata.generation` that this status reflects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// `Ready`, `Reconciling` and `Stalled`.
@@ -19,42 +19,43 @@ pub struct StreamsAppStatus {
     /// Kafka Streams' `application.id`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub application_id: Option<String>,
-    /// Workers that exist.
+    /// Current number of workers.
     #[serde(default)]
     pub replicas: i32,
-    /// Workers that are ready.
+    /// Number of ready workers.
     #[serde(default)]
     pub ready_replicas: i32,
     /// Label selector of the workers' pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub selector: Option<String>,
-    /// Volumes of workers that are or were. Once there is one, the storage class stays.
+    /// Number of volumes of current and former workers. Once a volume exists, the storage class is
+    /// immutable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volumes: Option<i32>,
-    /// Tasks that run, of all workers.
+    /// Number of running tasks across all workers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tasks: Option<i32>,
-    /// Records that are still to be read, over all input partitions.
+    /// Total lag across all input partitions, in records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lag: Option<i64>,
-    /// One entry a worker.
+    /// Status of each worker.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["pod"]))]
     pub workers: Vec<WorkerStatus>,
 }
 
-/// What one worker is.
+/// Observed state of a worker.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct WorkerStatus {
-    /// Name of its pod.
+    /// Name of the worker's pod.
     pub pod: String,
     /// State that the worker reports, such as `RUNNING`.
     pub state: String,
-    /// Its tasks.
+    /// Number of tasks on the worker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tasks: Option<i32>,
-    /// Records that its tasks have still to read.
+    /// Total lag of the worker's tasks, in records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lag: Option<i64>,
 }

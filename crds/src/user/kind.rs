@@ -1,9 +1,9 @@
-//! What Kubernetes knows of the kind beside its spec: names, columns, and rules of the whole object.
+//! CRD metadata: names, printer columns and object-level validation rules.
 
 pub(crate) const FIXED_CLUSTER: &str =
     "clusterRef cannot be changed once the cluster knows the user: create another User instead";
 
-/// Makes `User` of a `UserSpec`: of today's, and of that of release 0.1.
+/// Derives `User` from the current or the release 0.1 `UserSpec`.
 macro_rules! user {
     ($($spec:tt)*) => {
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, kube::CustomResource)]

@@ -1,4 +1,4 @@
-//! The resource as it is today.
+//! The current resource types.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -8,53 +8,56 @@ use super::{Acl, AuthenticationType, Quotas};
 use crate::common::LocalRef;
 use crate::condition::Condition;
 
-/// Annotation: each new value gives the user a new password or certificate, once.
+/// Annotation: each new value rotates the user's password or certificate once.
 pub const ROTATE: &str = "vltava.dev/rotate";
 
 super::kind::user! {
-    /// What the user should be.
+    /// Desired state of the user.
     #[derive(JsonSchema)]
     #[non_exhaustive]
     pub struct UserSpec {
-        /// Cluster that knows the user.
+        /// Cluster that the user belongs to.
         pub cluster_ref: ClusterRef,
-        /// How the user proves who it is.
+        /// Authentication settings.
         pub authentication: Authentication,
-        /// Listener whose address the Secret has. Default: `scram` or `mtls`, for clients inside Kubernetes.
+        /// Listener whose address is written to the Secret. Default: `scram` or `mtls`, for clients
+        /// inside Kubernetes.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(length(min = 1, max = 63))]
         pub listener: Option<String>,
-        /// Topics that the user may read. A `*` at the end stands for all names that begin so.
+        /// Topics that the user may read. A trailing `*` matches by prefix.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schemars(length(max = 256), inner(length(max = 249), regex(pattern = TOPIC_PATTERN)))]
         pub reads: Vec<String>,
-        /// Topics that the user may write, named as in `reads`.
+        /// Topics that the user may write. A trailing `*` matches by prefix.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schemars(length(max = 256), inner(length(max = 249), regex(pattern = TOPIC_PATTERN)))]
         pub writes: Vec<String>,
-        /// Consumer group that the user may join and commit offsets for, named as in `reads`.
+        /// Consumer group that the user may join and commit offsets for. A trailing `*` matches by
+        /// prefix.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(length(min = 1, max = 249))]
         pub group: Option<String>,
-        /// The `transactional.id` that the user's producers may have, named as in `reads`.
+        /// The `transactional.id` that the user's producers may use. A trailing `*` matches by
+        /// prefix.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(length(min = 1, max = 249))]
         pub transactional_id: Option<String>,
-        /// Further rights, as Kafka's ACLs. Those that the spec does not give are taken away.
+        /// Additional Kafka ACLs. The user's ACLs that are not in the spec are removed.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schemars(length(max = 4096))]
         pub acls: Vec<Acl>,
-        /// How much the user may use. Default: no limit.
+        /// Quotas of the user. Default: unlimited.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub quotas: Option<Quotas>,
-        /// When the user gets a new password, and how long the old one works then.
+        /// Credential rotation schedule and overlap period.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub rotation: Option<Rotation>,
     }
 }
 
 impl UserSpec {
-    /// A user of a cluster in its own namespace, without rights.
+    /// Creates a spec without permissions for a cluster in the same namespace.
     #[must_use]
     pub fn new(cluster: &str, type_: AuthenticationType) -> Self {
         Self {
@@ -72,7 +75,7 @@ impl UserSpec {
     }
 }
 
-/// A Cluster in any namespace.
+/// A reference to a Cluster in any namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
@@ -80,13 +83,14 @@ pub struct ClusterRef {
     /// Name of the Cluster.
     #[schemars(length(min = 1, max = 253))]
     pub name: String,
-    /// Its namespace. Default: the User's. A Cluster in another one must have the User's in `security.userNamespaces`.
+    /// Namespace of the Cluster. Default: the User's namespace. A Cluster in another namespace must
+    /// list the User's in `security.userNamespaces`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63), regex(pattern = r"^[a-z0-9-]+$"))]
     pub namespace: Option<String>,
 }
 
-/// How a user proves who it is.
+/// Authentication settings of a user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
@@ -94,49 +98,52 @@ pub struct Authentication {
     /// `scram-sha-512` and `scram-sha-256` use a password, `tls` a client certificate.
     #[serde(rename = "type")]
     pub type_: AuthenticationType,
-    /// Name of another Secret, whose key `password` has the password. Default: the operator makes one up.
+    /// Name of an existing Secret whose `password` key holds the password. Default: the operator
+    /// generates a password.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
     pub password_secret: Option<String>,
 }
 
-/// When a user gets a new password.
+/// Credential rotation settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Rotation {
-    /// Age at which a password or certificate that the operator has made is replaced. Default: a password stays.
+    /// Age in days at which a generated password or certificate is rotated. By default, passwords
+    /// are not rotated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 3650))]
     pub max_age_days: Option<i32>,
-    /// How long the previous password works after the Secret has the new one. Default: a day.
+    /// Time in seconds that the previous password stays valid after the Secret is updated. Default:
+    /// one day.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 31_536_000))]
     pub overlap_seconds: Option<i32>,
 }
 
-/// What the user is.
+/// Observed state of the user.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct UserStatus {
-    /// The `metadata.generation` that this status speaks of.
+    /// The `metadata.generation` that this status reflects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// `Ready`, `Reconciling` and `Stalled`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Vec<Condition>,
-    /// The user as ACLs and the audit log name it.
+    /// Principal name, as used in ACLs and the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub principal: Option<String>,
-    /// The Secret that has all that a client needs.
+    /// Secret with the client's connection settings and credentials.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub binding: Option<LocalRef>,
-    /// When the Secret got its password or certificate.
+    /// Time when the current password or certificate was issued.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub issued_at: Option<String>,
-    /// Until when the previous password works too.
+    /// Expiry time of the previous password.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous_valid_until: Option<String>,
 }

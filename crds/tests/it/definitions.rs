@@ -41,7 +41,7 @@ fn files_read_back_as_the_definitions() {
     }
 }
 
-/// What an API server asks of a structural schema, and what we ask: a description for every field.
+/// Asserts that a schema is structural and that every field has a description.
 fn check(path: &str, schema: &Value, is_root: bool) {
     let object = schema.as_object().unwrap();
     for word in ["oneOf", "anyOf", "allOf", "not", "$ref", "nullable", "title"] {
@@ -69,7 +69,7 @@ fn check(path: &str, schema: &Value, is_root: bool) {
     check_rules(path, object);
 }
 
-/// A rule in a list or map is paid for by the size of what it looks at, so that must have a limit.
+/// The cost of a rule in a list or map depends on its input size, which must be bounded.
 fn check_rules(path: &str, object: &serde_json::Map<String, Value>) {
     let Some(rules) = object.get("x-kubernetes-validations") else { return };
     for rule in rules.as_array().unwrap() {
@@ -121,7 +121,7 @@ fn status_starts_as_not_reconciled() {
 }
 
 #[test]
-fn names_do_not_collide_and_the_category_is_there() {
+fn names_are_unique_and_category_is_set() {
     let mut seen = BTreeSet::new();
     for crd in crds::all() {
         let names = crd.spec.names;
@@ -135,7 +135,7 @@ fn names_do_not_collide_and_the_category_is_there() {
 }
 
 #[test]
-fn columns_tell_a_person_what_matters() {
+fn has_expected_printer_columns() {
     for crd in crds::all() {
         let columns = crd.spec.versions[0].additional_printer_columns.clone().unwrap();
         let names: Vec<_> = columns.iter().map(|c| c.name.as_str()).collect();
@@ -144,7 +144,7 @@ fn columns_tell_a_person_what_matters() {
     }
 }
 
-/// The API server drops what the schema does not have.
+/// The API server prunes fields that are not in the schema.
 #[test]
 fn the_status_of_a_connector_has_every_field_of_its_details() {
     let (_, schema) = schemas().into_iter().find(|(kind, _)| kind == "Connector").unwrap();

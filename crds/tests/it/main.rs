@@ -1,4 +1,4 @@
-//! What the definitions promise: fresh files, structural schemas, documentation, and YAML that people write.
+//! Tests of the CRDs: generated files, structural schemas, descriptions and user-written YAML.
 
 mod definitions;
 mod monitoring;

@@ -42,13 +42,13 @@ fn expressions() -> Vec<String> {
     queries.iter().map(|query| query["expr"].as_str().unwrap().to_owned()).collect()
 }
 
-/// Whether a word is a metric that is registered, or a label that the PodMonitors give.
+/// Returns whether `word` is a registered metric or a PodMonitor label.
 fn exists(word: &str) -> bool {
     let is_label =
         read("charts/vltava/templates/podmonitors.yaml").contains(&format!("\"{word}\""));
     let is_metric = SOURCES.iter().any(|(prefix, files)| {
         let Some(name) = word.strip_prefix(prefix) else { return false };
-        // A registry adds its prefix, and a counter's ending.
+        // The registry adds its prefix and the counter suffix.
         let name = name.strip_suffix("_total").unwrap_or(name);
         let code: String = files.iter().map(|file| read(file)).collect();
         let code: String = code.split_whitespace().collect();

@@ -1,11 +1,12 @@
-//! The fields that name other objects, as Kustomize is told of them.
+//! Kustomize's configuration of name references.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde_json::Value;
 
-/// Fields of objects whose own schema does not say what they name: configurations of connectors, and resources of any type.
+/// Reference fields whose target is not evident from the schema: connector configs and resources of
+/// any type.
 const UNTYPED: [&str; 3] =
     ["Connector spec/config/topic", "Connector spec/config/topics", "User spec/acls/resource/name"];
 

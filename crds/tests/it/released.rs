@@ -1,4 +1,4 @@
-//! Public items as programs use them. They match enums without a wildcard, so a new variant must not compile here.
+//! Public API compatibility. Exhaustive matches make any new variant a compile error.
 
 #![allow(deprecated)]
 
@@ -101,9 +101,9 @@ fn spec() -> StreamsAppSpec {
     }
 }
 
-/// Workers are restarted when that text changes, and an upgrade of the operator must restart nothing.
+/// Workers restart when this text changes, and operator upgrades must not restart them.
 #[test]
-fn a_released_spec_is_written_by_todays_types_as_it_was() {
+fn released_spec_serializes_unchanged() {
     let app = StreamsApp::new("name", spec());
     assert_eq!(app.application_id(), "id");
     let current = resource::StreamsAppSpec::try_from(&app.spec).unwrap();
@@ -112,12 +112,12 @@ fn a_released_spec_is_written_by_todays_types_as_it_was() {
 }
 
 #[test]
-fn the_released_type_has_todays_definition() {
+fn released_type_has_current_crd() {
     assert_eq!(StreamsApp::crd(), resource::StreamsApp::crd());
 }
 
 #[test]
-fn a_released_connector_is_one_of_today() {
+fn released_connector_matches_current_type() {
     let spec = crds::ConnectorSpec {
         connect_ref: crds::LocalRef::new("demo"),
         class: "FileStreamSink".to_owned(),
@@ -133,7 +133,7 @@ fn a_released_connector_is_one_of_today() {
 }
 
 #[test]
-fn a_released_user_is_one_of_today() {
+fn released_user_matches_current_type() {
     let spec = crds::UserSpec {
         cluster_ref: crds::LocalRef::new("demo"),
         authentication: crds::user::Authentication { type_: crds::user::AuthenticationType::Tls },

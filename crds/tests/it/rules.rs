@@ -3,7 +3,7 @@
 use cel::{Context, Program};
 use serde_json::{Value, json};
 
-/// Messages of the rules that an object breaks; `old` is the object as it was, if it is being changed.
+/// Returns the messages of violated rules. `old` is the previous object in an update.
 fn broken(object: &Value, old: Option<&Value>) -> Vec<String> {
     let is_kind = |crd: &k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition| {
         object["kind"] == crd.spec.names.kind
@@ -18,7 +18,7 @@ fn broken(object: &Value, old: Option<&Value>) -> Vec<String> {
         if old.is_none() && rule.rule.contains("oldSelf") {
             continue;
         }
-        // Kubernetes' `find` gives what matches.
+        // Kubernetes' `find` returns the matched text.
         let text = rule.rule.replace(".find(", ".matches(").replace(" != ''", "");
         let holds = Program::compile(&text).unwrap().execute(&context).unwrap();
         if holds != cel::Value::Bool(true) {
@@ -53,7 +53,7 @@ fn object(kind: &str, spec: &Value, status: &Value) -> Value {
 }
 
 #[test]
-fn a_typo_can_be_corrected_until_something_is_made() {
+fn fields_are_mutable_until_resource_is_created() {
     let demo = |name: &str| json!({"clusterRef": {"name": name}});
     let registry = |cluster: &str| json!({"clusterRef": {"name": cluster}, "config": {"kafkastore__dot__topic": "_schemas"}});
     let connector =
@@ -118,7 +118,7 @@ fn a_typo_can_be_corrected_until_something_is_made() {
 }
 
 #[test]
-fn a_name_that_no_service_can_have_is_refused_with_the_rule() {
+fn rejects_invalid_service_name() {
     for kind in ["Cluster", "Connect", "StreamsApp", "SchemaRegistry"] {
         let named = |name: &str| json!({"kind": kind, "metadata": {"name": name}, "spec": {}});
         for name in ["demo", "d3-mo"] {
@@ -135,7 +135,7 @@ fn a_name_that_no_service_can_have_is_refused_with_the_rule() {
 }
 
 #[test]
-fn a_connector_has_a_connect_or_workers_and_keeps_to_that() {
+fn connector_cannot_mix_or_switch_connect_ref_and_workers() {
     let (connect, workers) = (json!({"name": "demo"}), json!({"clusterRef": {"name": "demo"}}));
     let connector = |name: &str, mut spec: Value| {
         spec["class"] = json!("A");

@@ -1,4 +1,4 @@
-//! Objects as people write them, read with the same types as the operator's.
+//! Deserialization of user-written manifests.
 
 use crds::streams_app::resource::StreamsApp;
 use crds::{ConnectorState, DeletionPolicy, Topic};
@@ -49,14 +49,14 @@ fn a_streams_app_keeps_its_shape() {
 }
 
 #[test]
-fn an_unknown_field_is_refused_by_name() {
+fn unknown_field_error_names_field() {
     let text = WORD_COUNT.replace("flatMapValues:", "flatMapValue:");
     let error = serde_saphyr::from_str::<StreamsApp>(&text).unwrap_err().to_string();
     assert!(error.contains("flatMapValue") && error.contains("flatMapValues"), "{error}");
 }
 
 #[test]
-fn an_unknown_type_is_refused_with_the_list() {
+fn unknown_type_error_lists_valid_types() {
     let text = WORD_COUNT.replace("key: string, value: string}", "key: string, value: text}");
     let error = serde_saphyr::from_str::<StreamsApp>(&text).unwrap_err().to_string();
     assert!(error.contains("text") && error.contains("double"), "{error}");
@@ -87,7 +87,7 @@ fn a_cluster_can_be_empty() {
 
 #[test]
 #[allow(deprecated)]
-fn a_connector_runs_unless_told_otherwise() {
+fn connector_defaults_to_running() {
     let connector: crds::Connector = serde_saphyr::from_str(
         "{apiVersion: vltava.dev/v1alpha1, kind: Connector, metadata: {name: in}, spec: {connectRef: {name: c}, class: FileStreamSource, config: {file: in.txt}}}",
     )
@@ -97,7 +97,7 @@ fn a_connector_runs_unless_told_otherwise() {
 }
 
 #[test]
-fn the_manuals_settings_of_pods_read() {
+fn parses_documented_pod_settings() {
     let (_, rest) =
         include_str!("../../../docs/guides/operate/kubernetes.md").split_once("```yaml\n").unwrap();
     let (text, _) = rest.split_once("```").unwrap();

@@ -1,4 +1,4 @@
-//! The way to a cluster's brokers, for whoever wants to ask them something.
+//! Builds clients for a cluster's brokers.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod, Secret};
@@ -14,7 +14,7 @@ use crate::pki::authority::{Authority, secret_name};
 use crate::safety::{KnownCluster, LiveBrokers, Witnesses};
 use crate::workload::{ADMIN_PORT, KAFKA_PORT, PodState, pod_state};
 
-/// What there is of a cluster's brokers, as it is now.
+/// The live objects of a cluster's brokers.
 #[derive(Debug)]
 pub(crate) struct Parts {
     pub(crate) sets: Vec<StatefulSet>,
@@ -23,7 +23,7 @@ pub(crate) struct Parts {
     authority: Option<Authority>,
 }
 
-/// Reads it.
+/// Reads the objects from the API server.
 pub(crate) async fn look(
     client: &Client,
     namespace: &str,
@@ -39,7 +39,7 @@ pub(crate) async fn look(
     Ok(Parts { sets, pods, identity, authority })
 }
 
-/// The authority of a cluster, and whether its brokers are to be reached over TLS.
+/// Returns a cluster's CA and whether its brokers require TLS.
 pub(crate) async fn credentials(
     client: &Client,
     namespace: &str,
@@ -58,7 +58,7 @@ async fn authority(
     unless_open(Authority::load(client, namespace, name).await, identity)
 }
 
-/// The Secret of a cluster's authority, whether or not it reads.
+/// Returns the CA Secret without parsing it.
 pub(super) async fn authority_secret(
     client: &Client,
     (name, namespace): (&str, &str),
@@ -67,7 +67,7 @@ pub(super) async fn authority_secret(
     unless_open(api::get(client, namespace, &secret_name(name)).await, identity)
 }
 
-/// A cluster that has never been protected needs no right to Secrets, which an older role does not give.
+/// A cluster that was never secured does not need access to Secrets, which older roles lack.
 fn unless_open<T>(
     read: Result<Option<T>, ApiFailure>,
     identity: Option<&ConfigMap>,
@@ -87,7 +87,7 @@ pub(super) fn is_tls(identity: Option<&ConfigMap>) -> bool {
 }
 
 impl Parts {
-    /// The brokers of this cluster, given its name and namespace.
+    /// Returns a client for this cluster's brokers.
     pub(crate) fn brokers<'a>(
         &self,
         clients: (&'a reqwest::Client, &'a KafkaClients),
@@ -98,7 +98,7 @@ impl Parts {
     }
 }
 
-/// The brokers of a cluster, given its name and namespace, what there is of it, and how to log in.
+/// Returns a broker client from a cluster's name, namespace, live objects and credentials.
 pub(super) fn brokers<'a>(
     (http, kafka): (&'a reqwest::Client, &'a KafkaClients),
     (name, namespace): (&str, &str),

@@ -1,4 +1,5 @@
-//! Step four: what pods must find reaches the API server. StatefulSets come one at a time: see [`super::perform`].
+//! Step four: applies the objects that pods depend on. [`super::perform`] applies StatefulSets one
+//! at a time.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Node, Pod};
@@ -17,8 +18,8 @@ use crate::drive::Reconciled as _;
 use crate::labels::ZONE;
 use crate::workload::IMAGE_FROM;
 
-/// Writes down what the cluster begins with, and what is to be noted of it; gives the ConfigMap as it is then, unless somebody has just
-/// deleted it. That comes before all else, and so does that the cluster is founded anew.
+/// Writes the identity ConfigMap and returns it, unless it was just deleted. This must precede all
+/// other changes, including when the cluster is bootstrapped again.
 pub(crate) async fn write_identity(
     ctx: &Context,
     wanted: &Wanted,
@@ -37,7 +38,7 @@ pub(crate) async fn write_identity(
     }
 }
 
-/// Applies everything but StatefulSets. Gives a claim that could not be applied.
+/// Applies everything except StatefulSets. Returns a claim that failed to apply, if any.
 pub(crate) async fn apply(
     ctx: &Context,
     live: &Live,
@@ -52,8 +53,8 @@ pub(crate) async fn apply(
     Ok(claims::apply(ctx, live, children.claims).await)
 }
 
-/// Corrects what StatefulSets say beside their templates, as they are applied only when their broker restarts: whose they are, which
-/// `kubectl delete --cascade=orphan` takes away, whether the spec names their image, and who replaces their pods.
+/// Repairs the non-template fields of StatefulSets, which are otherwise applied only on restart:
+/// the owner (removed by `--cascade=orphan`), the explicit-image marker and the update strategy.
 pub(crate) async fn mend_sets(ctx: &Context, wanted: &Wanted, live: &Live) {
     for set in &live.sets {
         if api::is_deleted(set) {
@@ -82,8 +83,8 @@ async fn mend(ctx: &Context, wanted: &Wanted, set: &StatefulSet) -> Result<(), A
     }
 }
 
-/// Copies the zone of each broker's node to its pod, which hands it to the broker as its rack; a starting broker waits for
-/// it. That it cannot be read costs rack awareness and nothing else.
+/// Copies each node's zone to its broker pod, where a starting broker waits for it as its rack. An
+/// unreadable zone only disables rack awareness.
 pub(crate) async fn copy_zones(ctx: &Context, live: &Live) {
     for pod in &live.pods {
         let known = pod.metadata.labels.as_ref().is_some_and(|l| l.contains_key(ZONE));
@@ -98,10 +99,10 @@ pub(crate) async fn copy_zones(ctx: &Context, live: &Live) {
 async fn copy_zone(ctx: &Context, pod: &Pod, node: &str) -> Result<(), ApiFailure> {
     let zone = match Api::<Node>::all(ctx.client.clone()).get_opt(node).await {
         Ok(found) => found.and_then(|mut node| node.labels_mut().remove(ZONE)),
-        // An operator of one namespace may not read nodes.
+        // A namespace-scoped operator cannot read nodes.
         Err(kube::Error::Api(status)) if status.code == 403 => None,
         Err(error) => return Err(ApiFailure::new(format!("read Node {node}"), error)),
     };
-    // Without a zone the label is there and empty: the broker does not wait for it, and the node is not asked again.
+    // An empty label unblocks the broker and prevents further node lookups.
     api::label(&ctx.client, pod, ZONE, zone.as_deref().unwrap_or_default()).await
 }

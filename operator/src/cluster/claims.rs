@@ -1,4 +1,4 @@
-//! The claims of the brokers' volumes: each is applied whatever becomes of the others, and what the API server refuses is shown.
+//! Applies the brokers' claims independently and reports rejections.
 
 use crds::Reason;
 use crds::cluster::resource::Cluster;
@@ -15,15 +15,15 @@ use crate::drive::Reconciled as _;
 use crate::verdict::Verdict;
 use crate::volumes;
 
-/// A claim that could not be applied. It keeps back nothing else: neither a change of the pods nor another broker's claim.
+/// A claim that failed to apply. It does not block pod changes or other claims.
 #[derive(Debug)]
 pub(crate) struct Refused {
     failure: ApiFailure,
-    /// Whether there is no such claim yet, so that its broker cannot start.
+    /// Whether the claim does not exist yet, so its broker cannot start.
     is_missing: bool,
 }
 
-/// Why no broker may be made: one of them would have the volume of an object of another kind.
+/// Returns a conflict if any broker's claim is owned by another kind.
 pub(super) async fn of_another_kind(
     ctx: &Context,
     wanted: &Wanted,
@@ -43,7 +43,8 @@ pub(super) async fn of_another_kind(
     Ok(None)
 }
 
-/// Applies the claims; gives the first that failed, one that is missing before one that is there and could not be changed.
+/// Applies the claims and returns the first failure, preferring failed creations over failed
+/// updates.
 pub(super) async fn apply(
     ctx: &Context,
     live: &Live,
@@ -62,22 +63,22 @@ pub(super) async fn apply(
     refused.into_iter().min_by_key(|refused| !refused.is_missing)
 }
 
-/// A claim that was there is applied to just that one: the API server refuses to make another one of an apply that names a UID. So a
-/// volume that goes in this moment is not made anew unseen.
+/// Sets the observed UID, so that the apply cannot silently recreate a concurrently deleted claim.
 fn as_seen(mut claim: PersistentVolumeClaim, live: &Live) -> PersistentVolumeClaim {
     claim.metadata.uid = live.claim(&claim.name_any()).and_then(ResourceExt::uid);
     claim
 }
 
 impl Refused {
-    /// The verdict, given that of everything else. That a volume which is there could not be changed, such as made larger, is said once
-    /// everything else is as it should be. That one could not be made is said at once: its broker waits for that.
+    /// Merges this failure into the overall verdict. A failed creation is reported immediately,
+    /// since it blocks a broker. A failed update, such as a resize, is reported once everything
+    /// else has converged.
     pub(super) fn with(&self, rest: Verdict) -> Verdict {
         let failure = self.failure.describe();
         let text = match &rest {
             Verdict::Ready(..) => failure,
             _ if !self.is_missing => return rest,
-            // A person has to do something about that too.
+            // Both problems require user action.
             Verdict::Stalled(reason, text) => {
                 return Verdict::stalled(*reason, format!("{text}; {failure}"));
             }

@@ -1,4 +1,4 @@
-//! What the operator sets in the brokers' configuration where the spec does not. Pure.
+//! Default broker configuration. No I/O.
 
 use std::collections::BTreeMap;
 
@@ -10,13 +10,14 @@ use super::plan::OwnTopic;
 const COPIES: &str = "default.replication.factor";
 const ACKNOWLEDGED: &str = "min.insync.replicas";
 const OFFSETS_COPIES: &str = "offsets.topic.replication.factor";
-/// Brokers from which on a topic has so many copies, and an answer waits for two of them.
+/// Default replication factor for clusters of at least this size, with a minimum ISR of two.
 const COPIES_OF_MANY: usize = 3;
 const ACKNOWLEDGED_OF_MANY: usize = 2;
-/// A cluster with fewer brokers than this keeps a single copy unless it is told otherwise.
+/// Smaller clusters default to one replica.
 pub(super) const FEW: usize = COPIES_OF_MANY;
 
-/// The topics that the cluster makes itself, and the copies that each should have. Without its key that is Kafka's default.
+/// Returns the internal topics and their replication factors, using Kafka's defaults for unset
+/// keys.
 pub(super) fn own_topics(config: &BTreeMap<String, String>) -> Vec<OwnTopic> {
     let own = CLUSTER_TOPICS.iter().map(|(name, key)| {
         let given = config.get(*key).and_then(|copies| copies.trim().parse().ok());
@@ -25,42 +26,43 @@ pub(super) fn own_topics(config: &BTreeMap<String, String>) -> Vec<OwnTopic> {
     own.collect()
 }
 
-/// Replicas that a new topic of a cluster gets, as far as its spec decides that.
+/// Returns the default replication factor implied by the spec.
 pub(crate) fn copies_of_new_topics(spec: &ClusterSpec) -> i32 {
     let given = spec.config.get(COPIES).and_then(|copies| copies.trim().parse().ok());
     let many = usize::try_from(spec.brokers.replicas).is_ok_and(is_replicated);
     given.unwrap_or(if many { COPIES_OF_MANY as i32 } else { 1 })
 }
 
-/// Whether so many brokers keep three copies of everything.
+/// Returns whether a cluster of this size defaults to three replicas.
 fn is_replicated(brokers: usize) -> bool {
     brokers >= COPIES_OF_MANY
 }
 
-/// How a cluster has acknowledged so far.
+/// A cluster's past durability settings.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Habits {
-    /// On more than one copy: then it never does on fewer than it can have.
+    /// Whether writes have required multiple replicas. That guarantee is then kept where possible.
     pub(super) is_replicated: bool,
-    /// Its brokers refuse writes to topics that have fewer replicas than that. One that grows has such topics.
+    /// Whether brokers reject writes to topics with fewer replicas than the minimum ISR, which
+    /// growing clusters have.
     pub(super) is_strict: bool,
 }
 
 impl Habits {
-    /// Whether a cluster of so many brokers waits for more than one copy.
+    /// Returns whether writes require more than one replica at this cluster size.
     pub(super) fn waits(self, brokers: usize) -> bool {
         self.is_replicated || (is_replicated(brokers) && !self.is_strict)
     }
 }
 
-/// The configuration of a cluster of so many brokers, those included that are still to go.
+/// Adds the defaults for a broker count that includes departing brokers.
 pub(super) fn with_defaults(
     config: &BTreeMap<String, String>,
     brokers: usize,
     habits: Habits,
 ) -> BTreeMap<String, String> {
     let mut all = config.clone();
-    // Who asks for another number of copies knows what goes with it.
+    // An explicit replication factor disables the related defaults.
     if (is_replicated(brokers) || habits.is_replicated) && !all.contains_key(COPIES) {
         let copies = brokers.min(COPIES_OF_MANY);
         let acknowledged = brokers.min(ACKNOWLEDGED_OF_MANY);
@@ -91,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_never_acknowledges_on_fewer_copies_than_before() {
+    fn min_isr_never_decreases() {
         for (brokers, was_replicated, expected) in [
             (1, false, ["", "", ""]),
             (2, false, ["", "", ""]),
@@ -107,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn each_of_the_clusters_own_topics_has_a_config_of_its_own() {
+    fn each_internal_topic_has_separate_config() {
         let copies = |config: &[(&str, &str)]| {
             let config = config.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
             own_topics(&config).iter().map(|topic| topic.copies).collect::<Vec<_>>()
@@ -118,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_that_grows_goes_on_writing_to_topics_with_one_replica() {
+    fn growing_cluster_accepts_writes_to_single_replica_topics() {
         let strict = |is_replicated| Habits { is_replicated, is_strict: true };
         assert_eq!(numbers_of(&[], 3, strict(false)), ["3", "", "3"]);
         assert_eq!(numbers_of(&[], 3, strict(true)), ["3", "2", "3"], "it began with three");

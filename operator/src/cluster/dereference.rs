@@ -1,4 +1,4 @@
-//! Step one: everything that the other steps need from outside, read once.
+//! Step one: reads all external state that the later steps need.
 
 use crds::cluster::resource::{Cluster, ClusterStatus};
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -11,48 +11,45 @@ use super::{access, identity, names};
 use crate::api::{self, ApiFailure};
 use crate::claim_owner;
 
-/// Most brokers with which a cluster begins to vote.
+/// Maximum number of initial voters.
 const MAX_FIRST_VOTERS: i32 = 5;
 
-/// How long a pod may take to go after the time that it was given.
+/// How long a pod may keep terminating after its grace period.
 const MAX_ENDING: SignedDuration = SignedDuration::from_mins(1);
 
-/// What is there. It has no `Debug`, as it holds a key.
+/// A cluster's live state. Does not implement `Debug`, since it holds a private key.
 #[derive(Default)]
 pub(crate) struct Live {
     pub(crate) sets: Vec<StatefulSet>,
     pub(crate) pods: Vec<Pod>,
-    /// Volumes of brokers that are or were.
+    /// Claims of current and former brokers.
     pub(crate) claims: Vec<PersistentVolumeClaim>,
-    /// The status as it was last written: what it says of scaling is what is gone by.
+    /// The last written status, which is authoritative for scaling.
     pub(crate) status: ClusterStatus,
-    /// What the cluster began with.
     pub(crate) identity: Option<ConfigMap>,
-    /// Ids of brokers whose volumes do not carry the operator's labels, as after a restore by hand, as far as that had to be known.
+    /// Brokers whose claims lack the operator's labels, as after a manual restore. Looked up only
+    /// when needed.
     pub(crate) unlabelled: Vec<i32>,
     pub(crate) services: Vec<Service>,
-    /// The Secret of its certificate authority.
+    /// The CA Secret.
     pub(crate) authority: Option<Secret>,
 }
 
 impl Live {
-    /// The StatefulSet of a broker.
     pub(crate) fn set(&self, name: &str) -> Option<&StatefulSet> {
         self.sets.iter().find(|s| s.metadata.name.as_deref() == Some(name))
     }
 
-    /// A volume.
     pub(crate) fn claim(&self, name: &str) -> Option<&PersistentVolumeClaim> {
         self.claims.iter().find(|c| c.metadata.name.as_deref() == Some(name))
     }
 
-    /// A pod.
     pub(crate) fn pod(&self, name: &str) -> Option<&Pod> {
         self.pods.iter().find(|p| p.metadata.name.as_deref() == Some(name))
     }
 }
 
-/// Reads what is there of a Cluster, given that as it is now.
+/// Reads the live state of an up-to-date Cluster object.
 pub(crate) async fn dereference(object: &Cluster, client: &Client) -> Result<Live, ApiFailure> {
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     let labels = names::labels(&name).query();
@@ -67,7 +64,7 @@ pub(crate) async fn dereference(object: &Cluster, client: &Client) -> Result<Liv
     let authority =
         access::authority_secret(client, (&name, &namespace), identity.as_ref()).await?;
     for id in sets.iter().filter_map(broker_id) {
-        // A claim that a person has made, as after a restore, need not carry the operator's labels yet.
+        // A manually created or restored claim may lack the operator's labels.
         let volume = names::volume(&name, id);
         if !claims.iter().any(|claim| claim.metadata.name.as_ref() == Some(&volume)) {
             claims.extend(claim(client, &namespace, &volume).await?);
@@ -75,7 +72,7 @@ pub(crate) async fn dereference(object: &Cluster, client: &Client) -> Result<Liv
     }
     let mut unlabelled = Vec::new();
     if sets.is_empty() {
-        // Perhaps nothing is left of the cluster: that must be certain.
+        // Check by name before concluding that nothing is left of the cluster.
         for id in (0..MAX_FIRST_VOTERS).chain(identity::brokers(identity.as_ref())) {
             let volume = names::volume(&name, id);
             if claims.iter().any(|claim| claim.metadata.name.as_ref() == Some(&volume)) {
@@ -100,11 +97,11 @@ async fn claim(
     Ok(claim.filter(|claim| !claim_owner::is_of_another_kind(claim, names::OWNER_KEY)))
 }
 
-/// What is waited for if the former Cluster of this name has left something that is still on its way out. Until it is gone nobody can
-/// say which volumes stay.
+/// Describes any object of a previous Cluster with this name that is still terminating. Until it is
+/// gone, it is unknown which volumes remain.
 ///
-/// Pods are waited for so that all brokers begin together; not one whose node is gone, which may stay for ever: only its own broker
-/// waits for that.
+/// Waits for pods so that all brokers start together. A pod on a lost node may never terminate, so
+/// it blocks only its own broker.
 pub(crate) fn leftover(object: &Cluster, live: &Live, now: Timestamp) -> Option<String> {
     let uid = object.uid()?;
     let wait_for =
@@ -120,7 +117,7 @@ pub(crate) fn leftover(object: &Cluster, live: &Live, now: Timestamp) -> Option<
         return None;
     }
     if let Some(claim) = live.claims.iter().find(|claim| api::is_deleted(*claim)) {
-        // A pod holds it, perhaps on a node that will never say that the pod has ended.
+        // A pod holds the claim, possibly on a node that will never report its termination.
         let text = wait_for(format!("PersistentVolumeClaim {}", claim.name_any()));
         return Some(format!(
             "{text}; if the node of its pod is permanently lost, delete the Node"

@@ -1,5 +1,5 @@
-//! Which brokers a cluster has, by all that is left of it: a Cluster that is made anew takes its volumes up again with the ids
-//! that they have. Pure.
+//! Infers a cluster's brokers from its remaining objects, so that a recreated Cluster adopts its
+//! volumes and IDs. No I/O.
 
 use std::collections::BTreeSet;
 
@@ -15,10 +15,10 @@ use crate::api;
 use crate::labels::BROKER_ID;
 use crate::volumes::has_volume;
 
-/// Ids that should be, sorted.
+/// Returns the desired broker IDs, sorted.
 ///
-/// Brokers that ran when the Cluster was deleted come back with it, also where its spec now asks for fewer: only a broker that
-/// runs can give away what it has.
+/// Brokers that existed when the Cluster was deleted return even if the spec now asks for fewer,
+/// since only a running broker can be drained.
 pub(super) fn broker_ids(spec: &Brokers, live: &Live, noted: &Noted) -> Vec<i32> {
     let mut ids = wanted_ids(spec.replicas, &spec.remove_ids, &known_ids(live, noted));
     let stranded: Vec<i32> = stranded(live, noted).filter(|id| !ids.contains(id)).collect();
@@ -27,17 +27,17 @@ pub(super) fn broker_ids(spec: &Brokers, live: &Live, noted: &Noted) -> Vec<i32>
     ids
 }
 
-/// The brokers that there are, by the best that is left of them.
+/// Returns the existing brokers according to the best available evidence.
 fn known_ids(live: &Live, noted: &Noted) -> Vec<i32> {
     let (mut reported, volumes) = (reported_ids(live), volume_ids(live));
     if !reported.is_empty() {
         if live.status.brokers.is_empty() {
-            // Perhaps the Cluster is being made anew, and has some of its StatefulSets.
+            // The Cluster may be partially recreated, with only some StatefulSets.
             reported.extend(&noted.brokers);
         }
         Vec::from_iter(reported)
     } else if volumes.is_empty() || noted.brokers.is_empty() {
-        // Nothing is left, or it is from a release that noted no brokers.
+        // Nothing is left, or an older release did not record the brokers.
         volumes
     } else {
         noted.brokers.clone()
@@ -49,7 +49,7 @@ fn reported_ids(live: &Live) -> BTreeSet<i32> {
     set_ids(live).into_iter().chain(live.status.brokers.iter().map(|broker| broker.id)).collect()
 }
 
-/// Brokers whose volumes are there without them, although nobody has removed them.
+/// Returns brokers that were never removed but have only a volume.
 fn stranded(live: &Live, noted: &Noted) -> impl Iterator<Item = i32> {
     let (sets, volumes) = (set_ids(live), volume_ids(live));
     let removing = live.status.scaling.as_ref().map(|s| s.removing.as_slice()).unwrap_or_default();
@@ -60,11 +60,11 @@ fn stranded(live: &Live, noted: &Noted) -> impl Iterator<Item = i32> {
         .filter(move |id| volumes.contains(id) && !sets.contains(id) && !removing.contains(id))
 }
 
-/// Ids of the brokers that hold records, to be noted: of those that should be or still are, each that has a volume or had one. A volume
-/// that could not be made yet, as where a quota is used up, is not one that is lost.
+/// Returns the desired or existing brokers that have or had a volume. One that was never created,
+/// for example due to a quota, does not count as lost.
 pub(super) fn holders(wanted: &[i32], live: &Live, noted: &Noted) -> Vec<i32> {
     let all: BTreeSet<i32> = wanted.iter().copied().chain(set_ids(live)).collect();
-    // Before the cluster is founded there is nothing to lose; and older releases noted nobody.
+    // There is no data before bootstrap, and older releases did not record brokers.
     let is_known = noted.founded && !noted.brokers.is_empty();
     let unbound = live.claims.iter().filter(|claim| !has_volume(claim));
     let unbound: Vec<i32> = unbound.filter_map(claim_id).collect();
@@ -74,15 +74,15 @@ pub(super) fn holders(wanted: &[i32], live: &Live, noted: &Noted) -> Vec<i32> {
     all.into_iter().filter(holds).collect()
 }
 
-/// Most brokers that there are or will be while some of them go.
+/// Returns the peak broker count, including departing brokers.
 pub(super) fn most(wanted: &[i32], live: &Live) -> usize {
     let removing = live.status.scaling.iter().flat_map(|scaling| scaling.removing.iter().copied());
     let all: BTreeSet<i32> = wanted.iter().copied().chain(set_ids(live)).chain(removing).collect();
     all.len()
 }
 
-/// How the cluster has acknowledged so far, given the most brokers that there are or will be. Of one that runs and has not said yet of
-/// which release it is, the worse is assumed while it grows. One of whose brokers only the StatefulSet is missing does not grow.
+/// Returns the past durability settings, given the peak broker count. Assumes the worst for a
+/// growing cluster of unknown release. Recreating a missing StatefulSet is not growth.
 pub(super) fn habits(live: &Live, identity: Option<&Identity>, most: usize) -> Habits {
     let noted = identity.map(|identity| identity.noted.clone()).unwrap_or_default();
     let has_few = (1..FEW).contains(&reported_ids(live).len());
@@ -95,19 +95,19 @@ pub(super) fn set_ids(live: &Live) -> Vec<i32> {
     live.sets.iter().filter(|set| !api::is_deleted(*set)).filter_map(broker_id).collect()
 }
 
-/// Ids of brokers that have a claim of a volume.
+/// Returns the IDs of brokers that have a claim.
 pub(super) fn volume_ids(live: &Live) -> Vec<i32> {
     let mut ids: Vec<i32> = live.claims.iter().filter_map(claim_id).collect();
     ids.extend(&live.unlabelled);
     ids
 }
 
-/// Whose volume a claim is for.
+/// Returns a claim's broker ID.
 fn claim_id(claim: &PersistentVolumeClaim) -> Option<i32> {
     claim.metadata.labels.as_ref()?.get(BROKER_ID)?.parse().ok().filter(|id| *id >= 0)
 }
 
-/// Which broker a StatefulSet is.
+/// Returns a StatefulSet's broker ID.
 pub(crate) fn broker_id(set: &StatefulSet) -> Option<i32> {
     set.metadata.labels.as_ref()?.get(BROKER_ID)?.parse().ok().filter(|id| *id >= 0)
 }
@@ -138,36 +138,36 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_made_anew_takes_its_volumes_up_with_their_ids() {
+    fn recreated_cluster_adopts_volumes_and_ids() {
         let live =
             |claims: &[i32]| Live { claims: claims.iter().map(claim).collect(), ..Live::default() };
         let three = || json!({"replicas": 3});
         assert_eq!(ids(three(), &live(&[3, 4, 5]), &[]), [3, 4, 5]);
-        // Volumes of brokers that were scaled away are there too.
+        // Volumes of previously removed brokers also exist.
         assert_eq!(ids(three(), &live(&[0, 1, 2, 3, 4]), &[2, 3, 4]), [2, 3, 4]);
-        // One of them is gone: its broker is filled from the others.
+        // One volume is gone, so its broker replicates from the others.
         assert_eq!(ids(three(), &live(&[3, 5]), &[3, 4, 5]), [3, 4, 5]);
         // All are gone.
         assert_eq!(ids(three(), &live(&[]), &[3, 4, 5]), [0, 1, 2]);
-        // With fewer than there were, the others come too, and give away what they have.
+        // With fewer replicas, the extra brokers also return, to be drained.
         assert_eq!(ids(json!({"replicas": 1}), &live(&[3, 4, 5]), &[3, 4, 5]), [3, 4, 5]);
     }
 
-    /// Only the first of its StatefulSets was made before the operator ended, and no status was written.
+    /// The operator crashed after creating the first StatefulSet, before writing a status.
     #[test]
-    fn a_cluster_that_is_half_made_anew_keeps_its_ids() {
+    fn partially_recreated_cluster_keeps_ids() {
         let live = |claims: &[i32]| Live {
             sets: vec![set(&3)],
             claims: claims.iter().map(claim).collect(),
             ..Live::default()
         };
         assert_eq!(ids(json!({"replicas": 3}), &live(&[3, 4, 5]), &[3, 4, 5]), [3, 4, 5]);
-        // One of the volumes is gone: its broker is filled from the others.
+        // One volume is gone, so its broker replicates from the others.
         assert_eq!(ids(json!({"replicas": 3}), &live(&[3, 5]), &[3, 4, 5]), [3, 4, 5]);
     }
 
     #[test]
-    fn brokers_that_run_and_go_are_not_called_back() {
+    fn running_departing_brokers_are_not_restored() {
         let claims = [0, 1, 2].iter().map(claim).collect();
         let mut live =
             Live { sets: [0, 1, 2].iter().map(set).collect(), claims, ..Live::default() };
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn who_never_had_a_volume_has_lost_none() {
+    fn never_created_volume_is_not_lost() {
         let live = Live { claims: [0, 3].iter().map(claim).collect(), ..Live::default() };
         let noted = Noted { founded: true, brokers: vec![0, 1], ..Noted::default() };
         assert_eq!(holders(&[0, 1, 2, 3], &live, &noted), [0, 1, 3]);

@@ -1,5 +1,5 @@
-//! That the cluster has been founded is written down as soon as its active controller has answered; and taken back only where a person
-//! has said that everything in it may be lost.
+//! Records that a cluster is bootstrapped once its active controller responds. This is cleared only
+//! if a user accepts the loss of all data.
 
 use std::collections::BTreeSet;
 
@@ -19,8 +19,8 @@ use crate::safety::{Answer, Brokers, Question};
 use crate::verdict::Verdict;
 use crate::workload::{PodState, pod_state};
 
-/// Notes what the active controller has said in this pass, before the pass does anything else. Says whether that is the first that is
-/// known of it.
+/// Records the active controller's response before any other action. Returns whether it is the
+/// first.
 pub(super) async fn note(
     ctx: &Context,
     (wanted, live): (&Wanted, &Live),
@@ -34,7 +34,7 @@ pub(super) async fn note(
     }
     let asked = match answers.known_quorum() {
         Some(quorum) => Some(quorum.clone()),
-        // The plan of a single broker does not ask it.
+        // The plan does not query the quorum of a single broker.
         None if !identity.noted.founded && live.pods.iter().any(is_ready) => {
             match brokers.ask(&Question::Quorum).await {
                 Ok(Answer::Quorum(quorum)) => Some(quorum),
@@ -64,15 +64,15 @@ pub(super) async fn note(
     Ok(is_first)
 }
 
-/// The brokers that count as holders of records: from the moment in which the cluster is founded not those that have never had a volume.
+/// Returns the brokers that hold data. After bootstrap, excludes those that never had a volume.
 fn holders(wanted: &Wanted, live: &Live, noted: &Noted) -> Vec<i32> {
     let has_volume = |id: &&i32| live.claim(&names::volume(&wanted.name, **id)).is_some();
     let holds = |id: &&i32| noted.founded || has_volume(id);
     noted.brokers.iter().filter(holds).copied().collect()
 }
 
-/// Puts a wait in place of the step by which a cluster begins anew, while volumes of brokers that it had are there. It keeps its id, so such a
-/// broker would start on its old volume when the cluster grows, and its metadata would contradict the new one: then brokers stop.
+/// Blocks a new bootstrap while former brokers' volumes exist. The cluster ID is unchanged, so
+/// scaling up would reuse their conflicting metadata and stop the brokers.
 pub(super) fn beside_no_old_volume(step: Step, wanted: &Wanted, live: &Live) -> Step {
     let Step::Do(Action::Empty { id, anew: true, .. }, _) = &step else { return step };
     let others: BTreeSet<i32> = volume_ids(live).into_iter().filter(|other| other != id).collect();
@@ -89,8 +89,8 @@ pub(super) fn beside_no_old_volume(step: Step, wanted: &Wanted, live: &Live) -> 
     Step::Wait(Verdict::stalled(Reason::ReplaceBlocked, text))
 }
 
-/// Lets a single broker found the cluster anew: everything in it goes, as a person has asked. Whoever else voted is no more, so the broker
-/// gets a StatefulSet by which it votes alone, and that before its volume goes: with an empty one it would wait for the others for ever.
+/// Lets a single broker bootstrap again, discarding all data at the user's request. Makes it the
+/// sole voter before deleting its volume, or it would wait indefinitely for former voters.
 pub(super) async fn permit_anew(
     ctx: &Context,
     wanted: &Wanted,
@@ -98,7 +98,7 @@ pub(super) async fn permit_anew(
     id: i32,
 ) -> Result<(), ApiFailure> {
     let (Some(identity), Some(config_map)) = (wanted.identity(), &live.identity) else {
-        // It is from before there were identities, and knows of no other voter.
+        // The broker predates identities and has no other voters.
         return Ok(());
     };
     let alone = Identity { noted: wanted.noted.clone(), ..identity.clone() }.founded_anew_by(id);
@@ -118,7 +118,7 @@ fn written(live: &Live) -> Option<(&ConfigMap, Identity)> {
     Some((config_map, Identity::read(config_map)?))
 }
 
-/// Whether the only broker's volume is being replaced: what it answers is about what goes.
+/// Returns whether the only broker's volume is being replaced, which makes its responses obsolete.
 fn is_given_up(wanted: &Wanted, live: &Live) -> bool {
     let replaces = live.status.scaling.as_ref().is_some_and(|s| s.replacing.is_some());
     replaces && wanted.brokers.len() == 1 && live.sets.len() == 1

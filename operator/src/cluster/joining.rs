@@ -1,8 +1,9 @@
-//! Whether a broker that begins with an empty volume joins its cluster, or founds another one under the same id. Pure.
+//! Determines whether a broker with an empty volume would join its cluster or bootstrap a second
+//! one. No I/O.
 //!
-//! A template of this release reads from the cluster's ConfigMap whether it has been founded, and names another voter than
-//! the broker itself, which also holds back brokers of older releases. StatefulSets from before have neither, and get both with
-//! the next restart; none of their volumes may go before.
+//! Current templates read the bootstrap flag from the ConfigMap and list another voter, which also
+//! restrains older brokers. Older StatefulSets get both on their next restart, and their volumes
+//! must not be deleted before that.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{
@@ -15,10 +16,10 @@ use super::identity::{FOUNDED, Identity, voters_of};
 use super::names;
 use crate::api;
 
-/// By this variable a broker learns that it may join a cluster and not found one.
+/// Tells a broker to join an existing cluster and never bootstrap one.
 const JOIN_ONLY: &str = "VLTAVA_JOIN_ONLY";
 
-/// The variable: each container reads it anew when it starts, so that nothing restarts for it.
+/// Builds the variable. Containers resolve it at startup, so changing it causes no restart.
 pub(super) fn variable(cluster: &str) -> EnvVar {
     let founded = ConfigMapKeySelector {
         name: names::identity(cluster),
@@ -29,14 +30,14 @@ pub(super) fn variable(cluster: &str) -> EnvVar {
     EnvVar { name: JOIN_ONLY.to_owned(), value_from: Some(source), ..Default::default() }
 }
 
-/// Whether broker `id` joins: by its pod, or by its StatefulSet where there is no pod.
+/// Returns whether broker `id` would join, based on its pod or else its StatefulSet.
 pub(super) fn joins(id: i32, pod: Option<&Pod>, set: &StatefulSet) -> bool {
     let template = set.spec.as_ref().and_then(|spec| spec.template.spec.as_ref());
     let is_seen = |set: &StatefulSet| {
         let seen = set.status.as_ref().and_then(|status| status.observed_generation);
         seen.is_some() && seen == set.metadata.generation
     };
-    // The next pod is made by somebody who has seen at least what the one before was made from.
+    // The next pod's template is at least as new as the current pod's.
     let next_is_of_this = match pod {
         Some(pod) => pod.spec.as_ref().is_some_and(|spec| asks(spec, id)),
         None => is_seen(set),
@@ -54,20 +55,21 @@ fn asks(spec: &PodSpec, id: i32) -> bool {
     spec.containers.first().is_some_and(|broker| is_told(broker) && looks_for_others(broker))
 }
 
-/// Brokers whose volumes are gone and must not be made anew yet: until it is written down that just this one is replaced, so that the
-/// others are asked first and it is seen to its end; and those that would found another cluster on an empty one.
+/// Returns brokers whose missing volumes must not be recreated yet. Each needs a recorded
+/// replacement, so that it is checked and completed, and must not bootstrap a second cluster.
 pub(super) fn withheld(cluster: &str, live: &Live, identity: Option<&Identity>) -> Vec<i32> {
     let Some(noted) = identity.map(|identity| &identity.noted).filter(|noted| noted.founded) else {
         return Vec::new();
     };
-    // Older releases noted no brokers, and made a volume for each StatefulSet.
+    // Older releases recorded no brokers and created a volume for every StatefulSet.
     let had_volumes = if noted.brokers.is_empty() { set_ids(live) } else { noted.brokers.clone() };
     let is_gone = |id: &i32| live.claim(&names::volume(cluster, *id)).is_none();
     let is_replaced = |id: &i32| is_replaced(cluster, live, *id);
     had_volumes.into_iter().filter(is_gone).filter(|id| !is_replaced(id)).collect()
 }
 
-/// Whether it is written down that this broker's volume is replaced, and the broker joins the cluster with an empty one.
+/// Returns whether a replacement is recorded for this broker and it would join with an empty
+/// volume.
 fn is_replaced(cluster: &str, live: &Live, id: i32) -> bool {
     let replacing = live.status.scaling.as_ref().and_then(|scaling| scaling.replacing.as_ref());
     let set = live.set(&names::broker(cluster, id)).filter(|set| !api::is_deleted(*set));

@@ -1,5 +1,5 @@
-//! The limit that a spec gives to moves is a config of the brokers, and stays there. So it is noted that the operator has set one: once the
-//! spec names none any more, it goes, and then the note.
+//! Removes the reassignment throttle. It persists in the broker config, so the operator records
+//! setting it, and clears the throttle and then the record when the field is removed.
 
 use super::dereference::Live;
 use super::identity::{Identity, Noted};
@@ -9,8 +9,8 @@ use crate::context::Context;
 use crate::rebalance;
 use crate::safety::{Brokers, Order};
 
-/// Takes the limit away if the spec names none any more. If the brokers cannot do it now, or a Rebalance has a limit of its own, a
-/// later pass does it.
+/// Removes the throttle if the spec has none. Deferred if the brokers fail or a Rebalance has
+/// overridden it.
 pub(super) async fn lift(
     ctx: &Context,
     wanted: &Wanted,
@@ -23,7 +23,7 @@ pub(super) async fn lift(
     let Some(config_map) = &live.identity else { return Ok(()) };
     let Some(identity) = Identity::read(config_map) else { return Ok(()) };
     if rebalance::limit_before(ctx, &wanted.namespace, &wanted.name, None).await?.is_some() {
-        // It will put back the limit that is to go.
+        // The Rebalance would restore the throttle.
         return Ok(());
     }
     if let Err(failure) = brokers.order(&Order::Limit(None)).await {
@@ -47,7 +47,7 @@ mod tests {
     use crate::safety::{Answer, Done, Question, SafetyFailure};
     use crate::testing::FakeApi;
 
-    /// Brokers that take orders once they answer.
+    /// Fake brokers that record orders if they are responsive.
     struct Orders(Mutex<Vec<Order>>, bool);
 
     impl Brokers for Orders {
@@ -61,7 +61,7 @@ mod tests {
         }
     }
 
-    /// What is noted after a pass over a cluster that was limited, and how many orders it took.
+    /// Reconciles a throttled cluster. Returns the recorded flag and the number of orders.
     async fn pass(spec: serde_json::Value, answers: bool) -> (bool, usize) {
         pass_beside(json!({}), spec, answers).await
     }
@@ -100,14 +100,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_limit_goes_with_its_field() {
+    async fn removes_throttle_with_its_field() {
         assert_eq!(pass(json!({"rebalance": {"bandwidth": "50Mi"}}), true).await, (true, 0));
         assert_eq!(pass(json!({}), false).await, (true, 1), "it is tried again");
         assert_eq!(pass(json!({}), true).await, (false, 1));
     }
 
     #[tokio::test]
-    async fn a_limit_that_a_rebalance_will_put_back_goes_after_that() {
+    async fn defers_throttle_removal_until_rebalance_ends() {
         let moves = json!({"phase": "Executing", "limitBefore": {"bytesPerSecond": 50}});
         assert_eq!(pass_beside(moves, json!({}), true).await, (true, 0));
         let done = json!({"phase": "Completed"});

@@ -1,11 +1,10 @@
-//! `Cluster`: one StatefulSet of one pod for each broker, so that each can change, grow and go by itself, with
-//! volumes that the operator makes.
+//! The `Cluster` controller. Each broker has a single-pod StatefulSet and an operator-created
+//! volume, so it can be updated, resized and removed independently.
 //!
-//! A pass reads what is there ([`dereference`]), checks the spec ([`validate`]), applies what pods must find
-//! ([`build`], [`apply`]), asks [`plan`] for the one next step of a roll or of scaling and carries it out
-//! ([`perform`]), and says how things are ([`status`]). What a pass would do is foreseen in [`forecast`].
-//! Certificates, listeners and the way from one mode of protection to another are in [`security`].
-//! The [`rest_proxy`] comes last.
+//! A reconcile reads the live state ([`dereference`]), checks the spec ([`validate`]), applies pod
+//! dependencies ([`build`], [`apply`]), executes one step from [`plan`] ([`perform`]), and writes
+//! the [`status`]. The [`rest_proxy`] comes last. [`forecast`] previews edits. [`security`] handles
+//! certificates, listeners and mode transitions.
 
 mod access;
 mod apply;
@@ -63,18 +62,19 @@ pub(crate) use validate::{bandwidth, bytes_per_second};
 
 reconciled!(Cluster, ClusterStatus, cluster);
 
-/// When to look again at a cluster that is ready: brokers that cannot be reached send no event.
+/// Resync interval for ready clusters, since unreachable brokers cause no event.
 const RESYNC: Duration = Duration::from_secs(60);
-/// When to look again while something is on its way; events of the StatefulSets usually come first.
+/// Poll interval during changes. StatefulSet events usually arrive sooner.
 const POLL: Duration = Duration::from_secs(2);
-/// When to go on after an intent has been written down.
+/// Requeue delay after recording an intent.
 const SOON: Duration = Duration::from_millis(50);
-/// Most questions and failed steps in one pass, beside two a broker and one for each that goes; the plan needs twelve.
+/// Maximum queries and failed steps per reconcile, plus two per broker and one per departing
+/// broker. The plan needs twelve.
 const MAX_QUESTIONS: usize = 16;
 
 async fn reconcile(seen: &Cluster, ctx: &Context) -> Result<Outcome<ClusterStatus>, ApiFailure> {
     let (name, namespace) = (seen.name_any(), seen.namespace().unwrap_or_default());
-    // As it is, and not as a cache has it, which may be minutes behind: somebody may have changed their mind.
+    // Bypass the cache, which can lag by minutes and miss a reverted edit.
     let object = api::get::<Cluster>(&ctx.client, &namespace, &name).await?;
     let Some(object) = object.filter(|object| !api::is_deleted(object)) else {
         ctx.kafka.forget(&bootstrap(&name, &namespace));
@@ -106,7 +106,7 @@ async fn reconcile_brokers(
     if let Some(verdict) = claims::of_another_kind(ctx, &wanted, &live).await? {
         return Ok(Outcome::Found { verdict, status: live.status, again: Some(POLL) });
     }
-    // First of all: the broker of a new pod waits for it.
+    // Do this first, since new brokers wait for it.
     apply::copy_zones(ctx, &live).await;
     apply::mend_sets(ctx, &wanted, &live).await;
     let identity = apply::write_identity(ctx, &wanted, &live).await?;
@@ -122,14 +122,14 @@ async fn reconcile_brokers(
     run_brokers(object, ctx, (&wanted, &live), &certificates, remark).await
 }
 
-/// The rest of a pass that cannot follow the spec. The brokers run on, for however long it takes a person to notice.
+/// Finishes a reconcile that cannot apply the spec, keeping the brokers running.
 async fn held_back(
     object: &Cluster,
     ctx: &Context,
     live: &Live,
     verdict: Verdict,
 ) -> Result<Outcome<ClusterStatus>, ApiFailure> {
-    // Pods may start anew, and their brokers wait for this.
+    // Restarted brokers still need their zone.
     apply::copy_zones(ctx, live).await;
     let (mut status, mut again) = (live.status.clone(), RESYNC);
     if let Some(cluster) = Protected::as_it_runs(object, live) {
@@ -144,7 +144,7 @@ async fn held_back(
     Ok(Outcome::Found { verdict, status, again: Some(again) })
 }
 
-/// The second half of a pass, when the certificates are there. `remark` is said in place of that the cluster is ready.
+/// Continues the reconcile once certificates exist. `remark` replaces the ready verdict.
 async fn run_brokers(
     object: &Cluster,
     ctx: &Context,
@@ -158,7 +158,8 @@ async fn run_brokers(
     let parts = (live.sets.as_slice(), live.pods.as_slice(), live.identity.as_ref());
     let (cluster, authority) =
         ((&*wanted.name, &*wanted.namespace), certificates.authority.as_ref());
-    // Not as the identity ConfigMap says: there is none while a broker has yet to say the cluster's id.
+    // Do not use the identity ConfigMap, which is absent until a legacy broker reports the cluster
+    // ID.
     let login = (authority, wanted.security.stage.is_tls());
     let brokers = access::brokers((&ctx.http, &ctx.kafka), cluster, parts, login);
     limit::lift(ctx, wanted, live, &brokers).await?;
@@ -193,7 +194,7 @@ async fn run_brokers(
     Ok(Outcome::Found { verdict, status, again: Some(again) })
 }
 
-/// What to say when the brokers are those that the spec asks for, given what came of the configs that change at run time.
+/// Returns the verdict when the brokers match the spec, given the result of dynamic config updates.
 async fn verdict_without_step(
     ctx: &Context,
     wanted: &Wanted,
@@ -215,33 +216,33 @@ async fn verdict_without_step(
     notes.into_iter().fold(verdict, |verdict, note| status::noting(note, verdict))
 }
 
-/// StatefulSets of brokers whose pods may be deleted: none of them is the last that holds a deleted volume.
+/// Returns the StatefulSets whose pods can be deleted without releasing a terminating claim.
 fn with_volumes<'a>(cluster: &str, live: &'a Live) -> Vec<&'a StatefulSet> {
     let claim = |id| live.claim(&names::volume(cluster, id));
     let has_volume = |id| claim(id).is_some_and(|claim| !api::is_deleted(claim));
     live.sets.iter().filter(|set| broker_id(set).is_some_and(has_volume)).collect()
 }
 
-/// Whom to ask about a broker that does not come.
+/// Returns the object whose Events may explain a missing broker.
 fn suspect(cluster: &str, live: &Live, id: i32) -> Option<Suspect> {
     let set = names::broker(cluster, id);
     live.set(&set)?;
     Suspect::of(live.pod(&names::pod(cluster, id)), &set, &names::volume(cluster, id))
 }
 
-/// What a pass came to.
+/// The outcome of a reconcile step.
 #[derive(Default)]
 struct Pass {
     scaling: Scaling,
-    /// `None` if the brokers are those that the spec asks for, and it is to be seen whether they serve.
+    /// `None` if the brokers match the spec and only the serving check remains.
     verdict: Option<Verdict>,
-    /// What is to be said beside, if they do.
+    /// An additional message for the ready status.
     note: Option<String>,
-    /// Whether there is nothing to wait for before the next pass.
+    /// Whether to requeue immediately.
     go_on: bool,
 }
 
-/// Takes the next step of a roll or of scaling.
+/// Executes the next step of a rolling update or scaling operation.
 async fn step(
     object: &Cluster,
     ctx: &Context,
@@ -265,7 +266,7 @@ async fn step(
         let (action, said) = match step {
             Step::Ask(_) => continue,
             Step::Do(_, said) if is_first => {
-                // What else was answered could not be held against it.
+                // The other responses could not be checked against the recorded state.
                 let scaling = situation.scaling;
                 return Ok(Pass { scaling, verdict: Some(said), go_on: true, note: None });
             }

@@ -1,4 +1,4 @@
-//! Names of a cluster's objects. They are an interface: clients and pipelines write the bootstrap address.
+//! Names of a cluster's objects. These are public API, since clients use the bootstrap address.
 
 use crate::labels::Labels;
 use crate::workload::KAFKA_PORT;
@@ -10,7 +10,7 @@ pub(crate) fn labels(cluster: &str) -> Labels<'_> {
     Labels { owner_key: OWNER_KEY, owner: cluster, component: "broker" }
 }
 
-/// StatefulSet of one broker; its pod is this and `-0`.
+/// StatefulSet of one broker. Its pod has the suffix `-0`.
 pub(crate) fn broker(cluster: &str, id: i32) -> String {
     format!("{cluster}-{id}")
 }
@@ -30,7 +30,7 @@ pub(crate) fn headless(cluster: &str) -> String {
     format!("{cluster}-brokers")
 }
 
-/// Service that clients begin with.
+/// Bootstrap Service.
 pub(crate) fn bootstrap_service(cluster: &str) -> String {
     format!("{cluster}-kafka")
 }
@@ -40,7 +40,7 @@ pub(crate) fn config_map(cluster: &str) -> String {
     format!("{cluster}-broker-config")
 }
 
-/// ConfigMap with what the cluster began with.
+/// ConfigMap with the cluster's identity.
 pub(crate) fn identity(cluster: &str) -> String {
     format!("{cluster}-identity")
 }
@@ -55,7 +55,7 @@ pub(crate) fn trusted(cluster: &str) -> String {
     format!("{cluster}-ca")
 }
 
-/// Service of one broker on a listener of the spec, or the one that clients begin with.
+/// Per-broker or bootstrap Service of a custom listener.
 pub(crate) fn listener_service(cluster: &str, listener: &str, id: Option<i32>) -> String {
     let end = id.map_or_else(|| "bootstrap".to_owned(), |id| id.to_string());
     format!("{cluster}-{listener}-{end}")
@@ -66,17 +66,17 @@ pub(crate) fn common(cluster: &str) -> String {
     format!("{cluster}-broker")
 }
 
-/// Host under which clients find one broker, from every namespace.
+/// Namespace-qualified host of one broker.
 pub(crate) fn host(cluster: &str, id: i32, namespace: &str) -> String {
     format!("{}.{}.{namespace}.svc", pod(cluster, id), headless(cluster))
 }
 
-/// Host that clients begin with, from every namespace.
+/// Namespace-qualified bootstrap host.
 pub(crate) fn bootstrap_host(cluster: &str, namespace: &str) -> String {
     format!("{}.{namespace}.svc", bootstrap_service(cluster))
 }
 
-/// Address of the internal listener. Clients of an open cluster begin with it too.
+/// Address of the internal listener, which clients of an unsecured cluster also use.
 pub(crate) fn bootstrap(cluster: &str, namespace: &str) -> String {
     format!("{}:{KAFKA_PORT}", bootstrap_host(cluster, namespace))
 }

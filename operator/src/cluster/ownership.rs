@@ -1,4 +1,4 @@
-//! Whether an object that has the name of one of a cluster's belongs to that cluster.
+//! Detects name conflicts with objects that do not belong to the cluster.
 
 use crds::Reason;
 use k8s_openapi::api::core::v1::Service;
@@ -12,7 +12,8 @@ use crate::api::ApiFailure;
 use crate::context::Context;
 use crate::verdict::Verdict;
 
-/// The Cluster owns it, or it has all of the operator's labels: a restore and `kubectl delete --cascade=orphan` leave only those.
+/// Accepts an owner reference or all of the operator's labels, since restores and
+/// `--cascade=orphan` keep only labels.
 pub(super) fn is_own(wanted: &Wanted, object: &impl Resource) -> bool {
     let uid = wanted.owner.as_ref().map(|owner| &owner.uid);
     let labels = names::labels(&wanted.name).all();
@@ -20,13 +21,13 @@ pub(super) fn is_own(wanted: &Wanted, object: &impl Resource) -> bool {
         || labels.iter().all(|(key, value)| object.labels().get(key) == Some(value))
 }
 
-/// What to say of somebody else's object.
+/// Returns the verdict for a foreign object.
 pub(super) fn conflict(kind: &str, name: &str) -> Verdict {
     let text = format!("the cluster needs to own {kind} {name}: give yours another name");
     Verdict::stalled(Reason::Conflict, text)
 }
 
-/// The conflict, if somebody else has a Service of this name.
+/// Returns a conflict if a foreign Service has this name.
 pub(super) async fn of_service(
     ctx: &Context,
     (wanted, live): (&Wanted, &Live),
@@ -41,7 +42,7 @@ pub(super) async fn of_service(
     Ok(is_foreign.then(|| conflict("Service", name)))
 }
 
-/// The operator may list Services, and not get one.
+/// The operator has permission to list Services, but not to get them.
 pub(super) async fn service(
     ctx: &Context,
     namespace: &str,
@@ -53,7 +54,7 @@ pub(super) async fn service(
     Ok(found.map_err(|e| ApiFailure::new(format!("read Service {name}"), e))?.items.pop())
 }
 
-/// The same of the two Services that every cluster has.
+/// Checks the headless and bootstrap Services for conflicts.
 pub(super) async fn of_common_services(
     ctx: &Context,
     (wanted, live): (&Wanted, &Live),

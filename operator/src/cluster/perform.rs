@@ -1,4 +1,4 @@
-//! Carries one action out. Each may be carried out again, from its beginning.
+//! Executes planned actions. All are idempotent.
 
 use crds::cluster::resource::Cluster;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
@@ -18,7 +18,7 @@ use crate::labels::EVICTING;
 use crate::safety::{Brokers, Done, Order, SafetyFailure, begin_limited};
 use crate::verdict::Verdict;
 
-/// What the brokers made of it; an error is the API server's.
+/// Executes an action and returns the brokers' result. The outer error is from the API server.
 pub(crate) async fn perform(
     ctx: &Context,
     wanted: &Wanted,
@@ -67,13 +67,13 @@ pub(crate) async fn perform(
             }
         }
         Action::Forget { id, delete_volume } => {
-            // It may have come back for a moment before it stopped.
+            // The broker may have registered again before stopping.
             if let Err(failure) = unregister(ctx, wanted, brokers, *id).await? {
                 return Ok(Err(failure));
             }
             ctx.fail_points.reach(action.name(), Moment::Within);
             if *delete_volume {
-                // The one that was there when it was asked what is left on it.
+                // Delete the same claim that was checked for remaining data.
                 if let Some(claim) = live.claim(&names::volume(&wanted.name, *id)) {
                     api::delete(&ctx.client, claim).await?;
                 }
@@ -89,8 +89,8 @@ pub(crate) async fn perform(
     Ok(Ok(Done::Done))
 }
 
-/// Unregisters a broker, before something of it is deleted. The brokers may take their time with the answer, so it is asked again
-/// whether this operator may go on.
+/// Unregisters a broker before a deletion. This can be slow, so it then rechecks that this operator
+/// may still act.
 async fn unregister(
     ctx: &Context,
     wanted: &Wanted,
@@ -103,8 +103,7 @@ async fn unregister(
     Ok(ctx.may_act(&wanted.namespace).await?.map_err(SafetyFailure::Refused))
 }
 
-/// Deletes a broker's claim, which stays until no pod holds it, then its pod. Both are those that were looked at, by
-/// their UIDs.
+/// Deletes a broker's claim, then the pod that holds it, both with UID preconditions.
 async fn empty(
     ctx: &Context,
     wanted: &Wanted,
@@ -114,7 +113,8 @@ async fn empty(
 ) -> Result<Result<Done, SafetyFailure>, ApiFailure> {
     let pod = live.pod(&names::pod(&wanted.name, id)).filter(|pod| !api::is_deleted(*pod));
     if let Some(pod) = pod {
-        // As an eviction does: first it is marked, then others are looked for, so that of two one sees the other.
+        // As for evictions, mark first and then check, so that concurrent disruptions cannot miss
+        // each other.
         api::annotate(&ctx.client, pod, EVICTING, &Timestamp::now().to_string()).await?;
     }
     if let Some(pod) = evicted(ctx, wanted, &[id]).await? {
@@ -131,7 +131,7 @@ async fn empty(
     Ok(Ok(Done::Done))
 }
 
-/// A broker, but these, whose eviction was granted since the pods were last looked at.
+/// Returns any other broker whose eviction was granted since the pods were read.
 async fn evicted(
     ctx: &Context,
     wanted: &Wanted,
@@ -145,7 +145,8 @@ async fn evicted(
     Ok(other.map(|pod| pod.name_any()))
 }
 
-/// The claim of one of these brokers that somebody has deleted since the claims were last looked at: it would go with the pod.
+/// Returns a claim of these brokers that was deleted since it was read, and would disappear with
+/// its pod.
 async fn deleted_since(
     ctx: &Context,
     wanted: &Wanted,
@@ -169,8 +170,8 @@ async fn apply_set(ctx: &Context, wanted: &Wanted, id: i32) -> Result<(), ApiFai
     api::apply(&ctx.client, Cluster::MANAGER, &set).await.map(|_| ())
 }
 
-/// Says what is being done in an Event. What the brokers are asked to do again and again is in the status instead, and so is an intent, unless
-/// a person has to act: the next pass overwrites that.
+/// Publishes an Event for an action. Repeated orders and intents appear only in the status, except
+/// intents that need user action, since the next reconcile overwrites the status.
 pub(crate) async fn announce(object: &Cluster, ctx: &Context, action: &Action, said: &Verdict) {
     let is_routine = matches!(
         action,

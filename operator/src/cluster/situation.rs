@@ -1,4 +1,4 @@
-//! What is there, as the plan of rolls and scaling needs it. Pure.
+//! Converts the live state to the planner's input. No I/O.
 
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
@@ -17,8 +17,8 @@ use crate::eviction;
 use crate::labels::{BROKER_ID, REPLACE_VOLUME, ZONE};
 use crate::workload::{is_unheard, pod_state, running_since, set_state};
 
-/// How long a broker that is not ready may be busy with its log before it counts as stuck. A changed spec then
-/// restarts it, which costs a recovery that begins again.
+/// Log recovery time after which an unready broker counts as stuck. A spec change then restarts it,
+/// and with it the recovery.
 const RECOVERY_LIMIT: SignedDuration = SignedDuration::from_mins(10);
 
 pub(crate) fn situation(wanted: &Wanted, live: &Live, now: Timestamp) -> Situation {
@@ -35,7 +35,7 @@ pub(crate) fn situation(wanted: &Wanted, live: &Live, now: Timestamp) -> Situati
         let state = set_state(set);
         brokers.push(Seen {
             id,
-            // One that goes is not asked to change any more.
+            // Departing brokers are not updated.
             current: broker.is_none_or(|b| !state.outdated && build::is_current(wanted, b, set)),
             rolled_out: state.rolled_out,
             keeps_pod: state.keeps_pods,
@@ -57,7 +57,7 @@ pub(crate) fn situation(wanted: &Wanted, live: &Live, now: Timestamp) -> Situati
         });
     }
     brokers.sort_by_key(|b| b.id);
-    // A pod whose StatefulSet is there is that broker's, and does not stand in its way.
+    // A pod whose StatefulSet exists is not a leftover.
     lingering.retain(|id| !brokers.iter().any(|b| b.id == *id));
     Situation {
         name: wanted.name.clone(),
@@ -78,7 +78,7 @@ pub(crate) fn situation(wanted: &Wanted, live: &Live, now: Timestamp) -> Situati
     }
 }
 
-/// Which broker a pod is.
+/// Returns a pod's broker ID.
 fn pod_id(pod: &Pod) -> Option<i32> {
     pod.metadata.labels.as_ref()?.get(BROKER_ID)?.parse().ok()
 }
@@ -88,14 +88,14 @@ fn zone(pod: &Pod) -> Option<String> {
     pod.labels().get(ZONE).filter(|zone| !zone.is_empty()).cloned()
 }
 
-/// Whether a pod keeps its volumes from being deleted: Kubernetes asks the same
+/// Returns whether a pod protects its volumes from deletion, by Kubernetes' rule
 /// (<https://kubernetes.io/docs/concepts/storage/persistent-volumes/#storage-object-in-use-protection>).
 fn holds(pod: &Pod) -> bool {
     let node = pod.spec.as_ref().and_then(|s| s.node_name.as_ref());
     !api::is_deleted(pod) && node.is_some_and(|node| !node.is_empty())
 }
 
-/// What a person asks for, on a claim, or on a pod whose claim is gone.
+/// Reads the replacement request from a claim, or from a pod whose claim is gone.
 fn request(object: &impl ResourceExt) -> Option<Request> {
     object.annotations().get(REPLACE_VOLUME).and_then(|value| Request::parse(value))
 }
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn a_claim_is_asked_for_by_its_annotation_and_lost_by_its_phase() {
+    fn reads_request_from_annotation_and_loss_from_phase() {
         let asked = volume(&claim(json!("true"), "Bound"));
         assert_eq!((asked.uid.as_str(), asked.lost, asked.deleted), ("u1", false, false));
         assert_eq!(asked.request, Some(Request::Safely));
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_holds_its_volume_from_its_node_on_until_it_is_deleted() {
+    fn pod_holds_volume_from_scheduling_until_deletion() {
         let pod = |metadata: Value, spec: Value| -> Pod {
             serde_json::from_value(json!({"metadata": metadata, "spec": spec})).unwrap()
         };

@@ -1,4 +1,4 @@
-//! After the steps: what the cluster is.
+//! Computes the Cluster's status.
 
 use crds::cluster::BrokerStatus;
 use crds::{ClusterStatus, Reason};
@@ -15,7 +15,7 @@ use crate::verdict::Verdict;
 use crate::volumes;
 use crate::workload::{PodState, pod_state, set_state};
 
-/// What the API server says: of every broker that should be, and of every one that is there.
+/// Builds the status of all desired and existing brokers from the live objects.
 pub(crate) fn observe(wanted: &Wanted, live: &Live) -> ClusterStatus {
     let identity = wanted.identity().map(|i| i.cluster_id.clone());
     let mut status = ClusterStatus {
@@ -49,7 +49,7 @@ pub(crate) fn observe(wanted: &Wanted, live: &Live) -> ClusterStatus {
     status
 }
 
-/// The brokers are those that the spec asks for, and ready: whether they serve.
+/// Checks that the ready, up-to-date brokers are serving.
 pub(crate) async fn serves(ctx: &Context, wanted: &Wanted, status: &mut ClusterStatus) -> Verdict {
     let address = names::bootstrap(&wanted.name, &wanted.namespace);
     match ctx.kafka.cluster(&address).await {
@@ -62,7 +62,7 @@ pub(crate) async fn serves(ctx: &Context, wanted: &Wanted, status: &mut ClusterS
     }
 }
 
-/// Says beside that a cluster is ready what is not as it could be.
+/// Appends a note to a ready verdict.
 pub(crate) fn noting(note: Option<String>, verdict: Verdict) -> Verdict {
     match (note, verdict) {
         (Some(note), Verdict::Ready(_, text)) => Verdict::ready(format!("{text}; {note}")),
@@ -70,7 +70,7 @@ pub(crate) fn noting(note: Option<String>, verdict: Verdict) -> Verdict {
     }
 }
 
-/// The brokers answer; they must all know each other too.
+/// Requires all brokers to be registered.
 fn ready(wanted: &Wanted, registered: &[i32]) -> Verdict {
     let all = wanted.brokers.len();
     let joined = wanted.brokers.iter().filter(|b| registered.contains(&b.id)).count();
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ready_cluster_says_what_is_off() {
+    fn ready_message_includes_note() {
         let note = || Some("features stay at their levels: node 1 is old".to_owned());
         let ready = noting(note(), Verdict::ready("3 brokers serve"));
         assert_eq!(

@@ -1,4 +1,4 @@
-//! Step two, pure: what the spec asks for, with every default filled in, or why it cannot be.
+//! Step two: validates the spec and applies defaults, without I/O.
 
 use std::collections::BTreeMap;
 
@@ -22,39 +22,39 @@ use crate::properties;
 use crate::verdict::Verdict;
 use crate::workload::{Image, PodExtras, whole_units};
 
-/// What the cluster will be. The steps after this one do not read the spec.
+/// The desired state. Later steps do not read the spec.
 #[derive(Clone, Debug)]
 pub(crate) struct Wanted {
     pub(crate) name: String,
     pub(crate) namespace: String,
     pub(crate) owner: Option<OwnerReference>,
-    /// Brokers that should be, by id.
+    /// Desired brokers, ordered by ID.
     pub(crate) brokers: Vec<Broker>,
-    /// Whether these are all that the spec asks for.
+    /// Whether `brokers` includes every broker in the spec.
     pub(crate) complete: bool,
     pub(crate) known: Known,
-    /// What is to be noted of the cluster before anything is done.
+    /// Facts to record before any action.
     pub(crate) noted: Noted,
-    /// The brokers' file.
+    /// Contents of the brokers' configuration file.
     pub(crate) config: BTreeMap<String, String>,
-    /// The whole configuration once the brokers that go have gone.
+    /// The full configuration after the scale-down completes.
     pub(crate) config_later: BTreeMap<String, String>,
     pub(crate) run_time: Record,
     pub(crate) pod: PodExtras,
-    /// Brokers whose volumes are gone, and must not be made anew yet.
+    /// Brokers whose missing volumes must not be recreated yet.
     pub(crate) withheld: Vec<i32>,
     pub(crate) storage: Storage,
     pub(crate) delete_volumes: bool,
-    /// Whether volumes that are lost are replaced without being asked.
+    /// Whether lost volumes are replaced automatically.
     pub(crate) replace_lost: bool,
     /// Whether features keep their levels after an upgrade.
     pub(crate) keep_features: bool,
-    /// Most brokers of one zone that may restart together.
+    /// Maximum number of brokers in one zone that may restart together.
     pub(crate) together: usize,
-    /// Bytes a second that moves may take of each broker.
+    /// Reassignment throttle in bytes per second per broker.
     pub(crate) bandwidth: Option<u64>,
     pub(crate) resources: Option<Resources>,
-    /// The value of the annotation by which a person asks for a restart.
+    /// The value of the restart annotation.
     pub(crate) restart: Option<String>,
     pub(crate) security: Protection,
 }
@@ -69,7 +69,6 @@ impl Wanted {
     }
 }
 
-/// One broker.
 #[derive(Clone, Debug)]
 pub(crate) struct Broker {
     pub(crate) id: i32,
@@ -114,7 +113,7 @@ pub(crate) fn validate(
     )?;
     let (all, most) = (ids.len(), existing::most(&ids, live));
     if known == Known::Pending {
-        // Only a broker that is told the cluster's id may join, and only the first one can say it.
+        // Joining requires the cluster ID, which only the first broker can report.
         ids = vec![0];
     }
     let upgrades =
@@ -164,12 +163,13 @@ pub(crate) fn validate(
     })
 }
 
-/// Whether a person wants to be able to return to the older image. Only `false` says no: a level that has been raised is not easily lowered.
+/// Returns whether feature levels are pinned to allow a downgrade. Any value except `false` pins
+/// them, since raising is hard to undo.
 fn keeps_features(object: &Cluster) -> bool {
     object.annotations().get(KEEP_FEATURES).is_some_and(|keep| keep.trim() != "false")
 }
 
-/// Bytes a second that a Cluster gives its moves, or what is wrong with the field.
+/// Parses the Cluster's reassignment throttle in bytes per second.
 pub(crate) fn bandwidth(object: &Cluster) -> Result<Option<u64>, String> {
     let given = object.spec.rebalance.as_ref().and_then(|r| r.bandwidth.as_deref());
     given.map(bytes_per_second).transpose()
@@ -186,7 +186,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn features_stay_unless_the_annotation_says_no() {
+    fn any_annotation_value_except_false_pins_features() {
         let keeps = |value: Option<&str>| {
             let annotations = value.map(|value| serde_json::json!({KEEP_FEATURES: value}));
             let object = serde_json::json!({

@@ -1,4 +1,4 @@
-//! Which version the brokers run, and whether the operator has another image for them.
+//! The brokers' version and available upgrades.
 
 use std::collections::BTreeSet;
 
@@ -11,13 +11,13 @@ use crate::context::Context;
 use crate::labels::UPGRADE_TO;
 use crate::workload::ADMIN_PORT;
 
-/// How the line with the version begins in a broker's metrics.
+/// Prefix of the version line in a broker's metrics.
 const METRIC: &str = "vltava_broker_build_info{version=\"";
 /// The release that has no such line.
 const FIRST_RELEASE: &str = "0.1.0";
 const MAX_CHARS: usize = 40;
 
-/// What the brokers report; `None` unless all of them answer.
+/// Returns the brokers' versions, or `None` unless all respond.
 pub(super) async fn reported(ctx: &Context, wanted: &Wanted) -> Option<String> {
     let ask = |id| async move {
         let host = names::host(&wanted.name, id, &wanted.namespace);
@@ -40,7 +40,7 @@ pub(super) fn available(wanted: &Wanted, default_image: &str) -> Option<String> 
     is_behind.then(|| default_image.to_owned())
 }
 
-/// How to get that image.
+/// Explains how to upgrade to the available image.
 pub(super) fn advice(status: &ClusterStatus) -> Option<String> {
     let image = status.available_image.as_ref()?;
     Some(format!("the annotation {UPGRADE_TO}={image} moves them to the operator's image"))

@@ -1,4 +1,4 @@
-//! Step four: the children reach the API server, pods last.
+//! Step four: applies the child objects, pods last.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 
@@ -9,7 +9,7 @@ use crate::context::Context;
 use crate::drive::Reconciled as _;
 use crate::volumes::{self, Existing};
 
-/// What the API server made of the StatefulSet, and why a volume's claim could not be applied.
+/// Returns the applied StatefulSet and any claim failure.
 pub(crate) async fn apply(
     ctx: &Context,
     live: &Live,

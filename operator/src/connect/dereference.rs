@@ -1,4 +1,4 @@
-//! Step one: the cluster, the workers and their pods.
+//! Step one: reads the cluster, the workers and their pods.
 
 use crds::connect::resource::Connect;
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -12,18 +12,18 @@ use crate::context::Context;
 use crate::references::ClusterFound;
 use crate::user::worker::{Found, Kind, Login};
 
-/// What is there.
+/// The live state.
 #[derive(Debug, Default)]
 pub(crate) struct Live {
     pub(crate) cluster: Option<ClusterFound>,
     pub(crate) set: Option<StatefulSet>,
     pub(crate) pods: Vec<Pod>,
-    /// Volumes of workers that are or were, and other claims with the names that the workers need.
+    /// Claims of current and former workers, and foreign claims with conflicting names.
     pub(crate) claims: Vec<PersistentVolumeClaim>,
-    /// What a lone worker reports, if it is to get others and answers.
+    /// The version reported by a single worker that is about to be scaled up.
     pub(crate) version: Option<String>,
     pub(crate) login: Found,
-    /// With the operator's certificate, if workers may ask for it.
+    /// A client with the operator's certificate, if workers may require it.
     pub(crate) https: Option<reqwest::Client>,
 }
 

@@ -34,11 +34,11 @@ pub(crate) use names::{OWNER_KEY, group_id, url};
 
 reconciled!(Connect, ConnectStatus, connect);
 
-/// When to look again at workers that are ready.
+/// Resync interval for ready workers.
 const RESYNC: Duration = Duration::from_secs(60);
-/// When to look again while something is on its way.
+/// Poll interval during changes.
 const POLL: Duration = Duration::from_secs(2);
-/// When to look again at what cannot start yet; a change of the cluster comes by itself.
+/// Poll interval while blocked. Cluster changes trigger a reconcile anyway.
 const WAIT: Duration = Duration::from_secs(5);
 
 async fn reconcile(object: &Connect, ctx: &Context) -> Result<Outcome<ConnectStatus>, ApiFailure> {
@@ -47,7 +47,7 @@ async fn reconcile(object: &Connect, ctx: &Context) -> Result<Outcome<ConnectSta
     }
     let live = dereference::dereference(object, ctx).await?;
     let found = carry_out(object, &live, ctx).await;
-    // Also if the spec or the API server does not allow a change: the workers that are there run these connectors on.
+    // Do this even if the change is blocked, since existing workers keep running these connectors.
     let serves = live.set.as_ref().is_some_and(|set| set_state(set).ready > 0);
     let deleted = if serves { delete_orphans(object, &live, ctx).await } else { Ok(false) };
     let (verdict, status, again) = found?;
@@ -59,7 +59,7 @@ async fn reconcile(object: &Connect, ctx: &Context) -> Result<Outcome<ConnectSta
     Ok(Outcome::Found { verdict, status, again: Some(again) })
 }
 
-/// Makes or changes the workers as the spec asks. Gives also when to look again.
+/// Creates or updates the workers. Also returns the requeue delay.
 async fn carry_out(
     object: &Connect,
     live: &Live,
@@ -82,7 +82,8 @@ async fn carry_out(
     Ok((verdict, status, POLL))
 }
 
-/// What may be applied now, or why nothing may. Workers that log in get their User first.
+/// Returns what may be applied now, or the blocking verdict. Creates the workers' User first if
+/// needed.
 async fn admit(
     object: &Connect,
     live: &Live,
@@ -101,7 +102,7 @@ async fn admit(
     Ok(worker::apply(ctx, &live.login, step, rights).await?.map(|()| (wanted, children)))
 }
 
-/// Whose Events may say why the first worker that is not ready does not come.
+/// Returns the object whose Events may explain the first unready worker.
 fn suspect(wanted: &Wanted, live: &Live) -> Option<Suspect> {
     let pod = |ordinal| {
         let name = names::pod(&wanted.name, ordinal);
@@ -112,7 +113,7 @@ fn suspect(wanted: &Wanted, live: &Live) -> Option<Suspect> {
     Suspect::of(pod, &names::common(&wanted.name), &names::volume(&wanted.name, ordinal))
 }
 
-/// Deletes the connectors whose objects are gone; gives whether none of them is left.
+/// Deletes connectors whose objects are gone. Returns whether none remain.
 async fn delete_orphans(object: &Connect, live: &Live, ctx: &Context) -> Result<bool, ApiFailure> {
     let Err(why) = orphans::delete(object, live, ctx).await? else { return Ok(true) };
     let (namespace, name) = (object.namespace(), object.name_any());

@@ -1,12 +1,12 @@
-//! The Secrets and ConfigMaps that a Connect names in its annotations. The kubelet mounts them and the config provider `dir` reads them,
-//! so no worker needs the right to read Secrets.
+//! The Secrets and ConfigMaps that a Connect names in its annotations. The kubelet mounts them and
+//! the config provider `dir` reads them, so no worker needs the right to read Secrets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crds::connect::{CONFIG_MAPS, CONFIG_MAPS_DIR, SECRETS, SECRETS_DIR};
 use k8s_openapi::api::core::v1::{ConfigMapVolumeSource, SecretVolumeSource, Volume};
 
-/// Most names in one annotation.
+/// Maximum number of names per annotation.
 const MAX_NAMES: usize = 64;
 /// Kubernetes' limit on the name of an object.
 const MAX_NAME_BYTES: usize = 253;
@@ -17,14 +17,14 @@ const PROVIDERS: &str = "config.providers";
 const PROVIDER: &str = "dir";
 const PROVIDER_CLASS: &str = "org.apache.kafka.common.config.provider.DirectoryConfigProvider";
 
-/// A Secret or ConfigMap, and the folder in which workers see its keys as files.
+/// A Secret or ConfigMap and its mount path.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Mount {
     pub(crate) volume: Volume,
     pub(crate) folder: String,
 }
 
-/// An annotation that is no list of names.
+/// An annotation that is not a valid list of names.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum InvalidNames {
     #[error(
@@ -35,7 +35,8 @@ pub(super) enum InvalidNames {
     TooMany(&'static str),
 }
 
-/// What the annotations name. The volumes are optional: a missing Secret fails the connectors that use it, and keeps no worker from starting.
+/// Parses the annotations. Volumes are optional, so a missing Secret fails only the connectors that
+/// use it.
 pub(super) fn of(annotations: &BTreeMap<String, String>) -> Result<Vec<Mount>, InvalidNames> {
     let secret = |(index, name): (usize, &str)| {
         let source = SecretVolumeSource {
@@ -66,7 +67,7 @@ pub(super) fn of(annotations: &BTreeMap<String, String>) -> Result<Vec<Mount>, I
     Ok(secrets.chain(config_maps).collect())
 }
 
-/// Sorted, so that another order restarts nothing.
+/// Sorts the names, so that reordering causes no restart.
 fn names<'a>(
     annotations: &'a BTreeMap<String, String>,
     key: &'static str,
@@ -89,8 +90,7 @@ fn is_name(name: &str) -> bool {
     name.len() <= MAX_NAME_BYTES && name.split('.').all(is_label)
 }
 
-/// Adds the provider `dir`, which may read below the folders of mounts and nowhere else, to the workers' configuration. A provider of that name that is
-/// there already stays as it is.
+/// Adds the `dir` provider, restricted to the mount directories, unless one with that name exists.
 pub(super) fn add_provider(config: &mut BTreeMap<String, String>, mounts: &[Mount]) {
     let listed = config.get(PROVIDERS).map(String::as_str).unwrap_or_default();
     let listed: Vec<_> = listed.split(',').map(str::trim).filter(|name| !name.is_empty()).collect();
@@ -98,7 +98,7 @@ pub(super) fn add_provider(config: &mut BTreeMap<String, String>, mounts: &[Moun
         return;
     }
     let providers = [listed.as_slice(), &[PROVIDER]].concat().join(",");
-    // The provider needs its folders to exist, also in a pod that does not have the latest mount yet.
+    // The provider's directories must exist even in pods that lack the latest mount.
     let is_used = |folder: &&str| mounts.iter().any(|mount| mount.folder.starts_with(folder));
     let folders: Vec<_> = [SECRETS_DIR, CONFIG_MAPS_DIR].into_iter().filter(is_used).collect();
     config.insert(PROVIDERS.to_owned(), providers);

@@ -1,4 +1,4 @@
-//! Names of a Connect's objects. The REST address is an interface: people and pipelines write it.
+//! Names of a Connect's objects. The REST address is public API.
 
 use crate::labels::Labels;
 use crate::workload::REST_PORT;
@@ -48,7 +48,7 @@ pub(crate) fn group_id(connect: &str) -> String {
     format!("connect-{connect}")
 }
 
-/// Address of the REST API, from every namespace.
+/// Namespace-qualified URL of the REST API.
 pub(crate) fn url(connect: &str, namespace: &str) -> String {
     format!("http://{}.{namespace}.svc:{REST_PORT}", common(connect))
 }

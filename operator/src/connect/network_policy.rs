@@ -1,5 +1,5 @@
-//! Whoever reaches a worker's REST API can make a connector that sends a mounted Secret anywhere. So workers that mount Secrets admit only
-//! one another and the operator.
+//! Restricts workers that mount Secrets to traffic from each other and the operator. Any REST
+//! client could otherwise create a connector that exfiltrates them.
 
 use crds::connect::resource::Connect;
 use k8s_openapi::api::core::v1::{Pod, PodSpec};
@@ -23,8 +23,8 @@ const OPERATOR_LABEL: (&str, &str) = ("app.kubernetes.io/name", "vltava-operator
 /// The label in which Kubernetes repeats the name of a namespace.
 const NAMESPACE_KEY: &str = "kubernetes.io/metadata.name";
 
-/// Makes the policy, or deletes it once no pod has a Secret any more. It comes before the StatefulSet: if it cannot be made, no Secret
-/// is mounted.
+/// Applies the policy, or deletes it once no pod has a Secret. Runs before the StatefulSet, so that
+/// no Secret is mounted if it fails.
 pub(super) async fn apply(
     ctx: &Context,
     object: &Connect,
@@ -40,19 +40,19 @@ pub(super) async fn apply(
         return Ok(());
     }
     match delete(ctx, wanted).await {
-        // Workers without Secrets need no right to NetworkPolicies, which an older role does not give.
+        // Workers without Secrets do not need NetworkPolicy access, which older roles lack.
         Err(failure) if failure.is_refusal() => Ok(()),
         result => result,
     }
 }
 
-/// While the spec cannot be applied, the workers that are there run on: makes their policy again if they have a Secret.
+/// Maintains the policy of existing workers with Secrets while the spec cannot be applied.
 pub(super) async fn keep(ctx: &Context, object: &Connect, live: &Live) -> Result<(), ApiFailure> {
     let workers = live.set.as_ref().and_then(|set| set.spec.as_ref()?.template.spec.as_ref());
     if workers.is_some_and(has_secret) { make(ctx, object).await } else { Ok(()) }
 }
 
-/// The Secret that workers log in with does not count: those that have it ask their own callers for a login.
+/// Ignores the workers' login Secret, since workers that have it authenticate their callers.
 fn has_secret(pod: &PodSpec) -> bool {
     pod.volumes
         .iter()

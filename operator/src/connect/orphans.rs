@@ -1,5 +1,5 @@
-//! Connectors whose objects are gone. Workers keep connectors in a topic, so these run on when a Connector is deleted, also when the
-//! Connect was deleted before it and comes back.
+//! Cleans up orphaned connectors. They are stored in a topic, so they outlive their Connector
+//! objects and even a recreated Connect.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -16,8 +16,8 @@ use crate::connector::is_marked;
 use crate::context::Context;
 use crate::workload::{PodState, pod_state};
 
-/// Deletes the connectors that the operator made for objects that do not exist any more. Those that people made by REST stay. Gives
-/// what stands in the way.
+/// Deletes operator-created connectors whose objects are gone, keeping those created over REST.
+/// Returns any obstacle.
 pub(super) async fn delete(
     object: &Connect,
     live: &Live,
@@ -25,7 +25,7 @@ pub(super) async fn delete(
 ) -> Result<Result<(), String>, ApiFailure> {
     let (namespace, connect) = (object.namespace().unwrap_or_default(), object.name_any());
     let (url, rest) = (&names::url(&connect, &namespace), live.rest(ctx));
-    // First the connectors: whoever has one by now, and is not among the objects that are read next, is gone.
+    // List connectors before objects, so that a missing object is known to be deleted.
     let connectors = match rest.connectors(url).await {
         Ok(connectors) => connectors,
         Err(failure) => return Ok(Err(failure.to_string())),
@@ -60,8 +60,8 @@ fn workers(connect: &str, namespace: &str, pods: &[Pod]) -> Vec<String> {
     ready.map(|pod| names::worker_url(connect, namespace, &pod.name_any())).collect()
 }
 
-/// Deletes a connector if the leader has it with the mark. Another worker may lag, and show the mark of a connector that a person has
-/// replaced since. So the worker that shows the mark has to delete the connector without forwarding, which only the leader can.
+/// Deletes a connector only if the leader shows the mark, since a lagging worker may show one that
+/// a user has since replaced. Disabling forwarding ensures that the worker is the leader.
 async fn delete_on_leader(
     rest: &ConnectRest,
     workers: &[String],
@@ -83,7 +83,7 @@ async fn delete_on_leader(
     Err(failure)
 }
 
-/// Names of the Connectors that name this Connect or have it as their own, as the API server has them now.
+/// Returns the names of the live Connectors that reference or own this Connect.
 async fn objects(
     connect: &str,
     namespace: &str,

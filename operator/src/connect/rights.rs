@@ -1,4 +1,4 @@
-//! The rights of a Connect's workers on a protected cluster: their own, and those of their connectors.
+//! The ACLs that Connect workers and their connectors need on a secured cluster.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +19,8 @@ use crate::user::Rights;
 use crate::user::worker::{self, Login};
 use crate::verdict::Verdict;
 
-/// `Err` keeps workers from beginning to log in, as a connector that runs would lose a topic.
+/// `Err` blocks the switch to authentication, because a running connector would lose access to a
+/// topic.
 pub(super) async fn of(
     object: &Connect,
     wanted: &Wanted,
@@ -43,7 +44,7 @@ pub(super) async fn of(
     if let Some(problem) = problem.filter(|_| changes_over) {
         return Ok(Err(Verdict::stalled(Reason::InvalidSpec, problem)));
     }
-    // Once the cluster requires logins, no connector runs on workers without one.
+    // Once authentication is required, unauthenticated workers run no connectors anyway.
     if changes_over
         && login.is_optional
         && object.spec.access.is_none()
@@ -53,7 +54,8 @@ pub(super) async fn of(
     }
     let before = live.login.user.as_ref().map(worker::rights_of).unwrap_or_default();
     if !rights.contains(&before) {
-        // A right that is taken away does not come back, so all stay until a worker says what runs.
+        // A revoked ACL is not restored, so keep all of them until a worker reports what is
+        // running.
         let running = running(wanted, live, ctx).await;
         rights.add(running.map(|running| running.within(&before)).as_ref().unwrap_or(&before));
     }
@@ -69,7 +71,7 @@ fn own(wanted: &Wanted) -> Rights {
         rights.allow(Topic, topic(kind), &[Read, Write, Create, DescribeConfigs]);
     }
     let group = names::group_id(&wanted.name);
-    // Of sources that write exactly once.
+    // For exactly-once sources.
     rights.allow(TransactionalId, &format!("{group}-*"), &[Write]);
     // Workers move to the second group if others with another config topic have the first.
     for group in [format!("{group}-{}", topic("config")), group] {
@@ -79,7 +81,7 @@ fn own(wanted: &Wanted) -> Rights {
     rights
 }
 
-/// What to say if the workers have, or may have, a connector for which no object asks for rights.
+/// Returns a verdict if the workers may have a connector whose ACLs no object requests.
 async fn made_over_rest(
     wanted: &Wanted,
     live: &Live,
@@ -105,7 +107,8 @@ async fn made_over_rest(
     }
 }
 
-/// What the operator's connectors need as they run now. One whose object was edited or deleted still commits its last offsets.
+/// Returns the ACLs that the running connectors need, since edited or deleted ones still commit
+/// their final offsets.
 async fn running(wanted: &Wanted, live: &Live, ctx: &Context) -> Option<Rights> {
     if live.pods.is_empty() {
         return None;

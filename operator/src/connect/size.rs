@@ -1,7 +1,8 @@
-//! How many workers may run. A worker of release 0.1.0 joins no group and runs every task, so it must never run beside another.
+//! Limits the worker count. A 0.1.0 worker joins no group and runs every task, so it must run
+//! alone.
 //!
-//! A lone worker is asked for its version before others are added, so that it is not disturbed if it is of that release. Where there are
-//! several, each pod checks its image before its worker starts.
+//! A single worker's version is queried before scaling up, which avoids restarting it. With several
+//! workers, each pod checks its image before starting.
 
 use crds::Reason;
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -14,16 +15,18 @@ use crate::workload::{PodState, pod_state};
 
 /// Name of the init container.
 const CHECK: &str = "check-image";
-/// A command that came with groups of workers, and the exit code of a binary that does not have it.
+/// A command introduced with worker groups, and the exit code of a binary without it.
 const CHECK_ARGS: [&str; 2] = ["connect-distributed", "--help"];
 const UNKNOWN_COMMAND: i32 = 2;
 
-/// Whether a worker that reports this version is of release 0.1.0. Later ones report the version of Kafka's API.
+/// Whether a worker that reports this version is of release 0.1.0. Later ones report the version of
+/// Kafka's API.
 pub(super) fn is_first_release(version: &str) -> bool {
     version.starts_with("0.")
 }
 
-/// Whether the spec asks for several workers and there is one so far: in the StatefulSet, or left over from one that was deleted.
+/// Returns whether the spec scales up from one worker, which may be left over from a deleted
+/// StatefulSet.
 pub(super) fn grows_from_one(replicas: i32, set: Option<&StatefulSet>, pods: &[Pod]) -> bool {
     let has_one = |set: &StatefulSet| set.spec.as_ref().and_then(|s| s.replicas).unwrap_or(1) <= 1;
     replicas > 1 && set.map_or_else(|| !pods.iter().all(checks_image), has_one)
@@ -34,7 +37,7 @@ fn checks_image(pod: &Pod) -> bool {
     checks.any(|container| container.name == CHECK)
 }
 
-/// Why the lone worker stays alone although the spec asks for `replicas` of `image`.
+/// Returns the verdict that blocks scaling a single worker to `replicas` of `image`.
 pub(super) fn refusal(replicas: i32, image: &str, live: &Live) -> Option<Verdict> {
     if !grows_from_one(replicas, live.set.as_ref(), &live.pods) {
         return None;
@@ -77,7 +80,7 @@ pub(super) fn add_image_check(pod: &mut PodSpec) {
     pod.init_containers = pod.containers.first().map(|worker| vec![check(worker)]);
 }
 
-/// Why a pod does not get past the check of its image, if that does not pass by itself.
+/// Returns a verdict if a pod's image check is failing permanently.
 pub(super) fn failed_image_check(pod: &Pod) -> Option<Verdict> {
     let checks = pod.status.as_ref()?.init_container_statuses.as_ref()?;
     let check = checks.iter().find(|status| status.name == CHECK)?;

@@ -1,4 +1,4 @@
-//! After the steps: what the worker group is.
+//! Computes the Connect's status.
 
 use crds::{ConnectStatus, Reason};
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -50,7 +50,7 @@ pub(crate) async fn status(
     (verdict, status)
 }
 
-/// The verdict on workers that are all ready and answer.
+/// Returns the verdict when all workers are ready and responding.
 fn serving(wanted: &Wanted, version: &str) -> Verdict {
     if let Some(verdict) = &wanted.stays_alone {
         return verdict.clone();

@@ -1,4 +1,4 @@
-//! Step two, pure: what the spec asks for, with every default filled in, or why it cannot be.
+//! Step two: validates the spec and applies defaults, without I/O.
 
 use std::collections::BTreeMap;
 
@@ -18,24 +18,24 @@ use crate::verdict::Verdict;
 use crate::workload::{Image, PodExtras, live_claims};
 use crate::{claim_owner, properties};
 
-/// How long a worker's tasks may take to have their records acknowledged and their offsets written when the pod goes. Kafka's
-/// 5 s are less than a client needs to find a broker whose pod has moved; the pod is given 30 s.
+/// Time for tasks to flush and commit on shutdown. Kafka's 5 s is too short to find a rescheduled
+/// broker. The pod's grace period is 30 s.
 const GRACEFUL_STOP_KEY: &str = "task.shutdown.graceful.timeout.ms";
 const GRACEFUL_STOP_MS: &str = "20000";
 
-/// What the worker group will be. The steps after this one do not read the spec.
+/// The desired state. Later steps do not read the spec.
 #[derive(Clone, Debug)]
 pub(crate) struct Wanted {
     pub(crate) name: String,
     pub(crate) namespace: String,
     pub(crate) owner: Option<OwnerReference>,
     pub(crate) bootstrap: String,
-    /// `None` on a cluster that asks for none.
+    /// `None` if the cluster has no authentication.
     pub(crate) login: Option<Login>,
     pub(crate) replicas: i32,
-    /// Why there is one worker although the spec asks for more.
+    /// The reason that scaling beyond one worker is blocked.
     pub(crate) stays_alone: Option<Verdict>,
-    /// Whether a worker may start beside another one, be it one that is being scaled away.
+    /// Whether a worker may start while another runs, even a terminating one.
     pub(crate) has_several: bool,
     pub(crate) mounts: Vec<Mount>,
     pub(crate) config: BTreeMap<String, String>,
@@ -43,9 +43,9 @@ pub(crate) struct Wanted {
     pub(crate) resources: Option<Resources>,
     pub(crate) pod: PodExtras,
     pub(crate) image: Image,
-    /// The template of the pods that are there.
+    /// The existing pod template.
     pub(crate) template: Option<PodTemplateSpec>,
-    /// Volume templates of the StatefulSet that is there; they cannot be changed.
+    /// The existing volume claim templates, which are immutable.
     pub(crate) claims: Option<Vec<PersistentVolumeClaim>>,
 }
 
@@ -68,7 +68,7 @@ pub(crate) fn validate(
     if let Some(verdict) = claims.find_map(|c| claim_owner::refusal(c, names::OWNER_KEY)) {
         return Err(verdict);
     }
-    // Workers that cannot reach a broker only crash; those that run already go on without one.
+    // New workers crash without a broker, while running ones tolerate an outage.
     let reference = &spec.cluster_ref.name;
     let cluster = match live.set {
         None => cluster_serving(object, live.cluster.as_ref(), reference)?,
@@ -110,7 +110,7 @@ pub(crate) fn validate(
     })
 }
 
-/// Whether a key would keep the workers from the brokers, or the operator from the workers: it wins over the file of their User.
+/// Returns whether a key would override the User's login and break worker or operator access.
 fn undoes_login(key: &str) -> bool {
     let of_client = ["admin.", "consumer.", "producer."].iter().find_map(|c| key.strip_prefix(c));
     let key = of_client.unwrap_or(key);
@@ -118,7 +118,8 @@ fn undoes_login(key: &str) -> bool {
         || ["ssl.keystore.", "ssl.truststore."].iter().any(|store| key.starts_with(store))
 }
 
-/// Topics of this group alone, with the broker's replication factor (-1), unless the spec says otherwise.
+/// Returns the defaults for this group's internal topics, with the broker's replication factor
+/// (-1).
 fn internal_topics(name: &str) -> BTreeMap<String, String> {
     let group = names::group_id(name);
     let mut config = BTreeMap::new();

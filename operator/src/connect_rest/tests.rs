@@ -7,7 +7,7 @@ use super::*;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Answers one request as a worker does that asks for a login. Returns whether it came over TLS.
+/// Serves one request like a secured worker. Returns whether it used TLS.
 async fn answer(listener: &TcpListener, acceptor: &Acceptor) -> bool {
     let mut stream = acceptor.accept(listener.accept().await.unwrap().0).await.unwrap().stream;
     let mut head = Vec::new();
@@ -26,7 +26,7 @@ async fn answer(listener: &TcpListener, acceptor: &Acceptor) -> bool {
 }
 
 #[tokio::test]
-async fn a_request_goes_over_tls_when_a_worker_asks_for_it_and_at_once_when_all_do() {
+async fn uses_tls_on_demand_or_directly_when_all_workers_require_it() {
     let authority = Authority::new("authority");
     let keys = with(authority.server("worker").inline(), &[("ssl.allow.plaintext", "true")]);
     let acceptor = Acceptor::new(&keys).unwrap();

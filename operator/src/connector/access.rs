@@ -1,4 +1,4 @@
-//! A connector on a protected cluster is created or changed only when its workers have the rights that it needs.
+//! Delays connector changes on a secured cluster until the workers have the required ACLs.
 
 use crds::Reason;
 use crds::connector::resource::Connector;
@@ -9,10 +9,10 @@ use super::rights::Needs;
 use crate::user::worker::{self, Found, Kind};
 use crate::verdict::Verdict;
 
-/// How the names of Kafka's errors for a missing right end.
+/// Suffix of Kafka's authorization error names.
 const REFUSED: &str = "_AUTHORIZATION_FAILED";
 
-/// Why the connector's configuration cannot be sent yet.
+/// Returns a verdict if the configuration cannot be sent yet.
 pub(super) fn waits(object: &Connector, found: &Found) -> Option<Verdict> {
     let user = found.user.as_ref().filter(|user| Kind::of_user(user).is_some())?;
     let needs = Needs::of(object);
@@ -23,7 +23,8 @@ pub(super) fn waits(object: &Connector, found: &Found) -> Option<Verdict> {
     (!worker::has_rights(user, &needs.rights)).then(|| Verdict::working(Reason::Applying, text))
 }
 
-/// Whether the connector or a task has failed for want of a right, which it may have by now.
+/// Returns whether the connector or a task failed with an authorization error, which may be
+/// resolved by now.
 pub(super) fn was_refused(live: &Live) -> bool {
     live.info.as_ref().is_some_and(|info| {
         let traces = info.tasks.iter().map(|task| &task.trace).chain([&info.connector.trace]);

@@ -1,10 +1,10 @@
-//! Step four: the order reaches Connect. The reading that goes before it is here too.
+//! Step four: reads the connector's state and sends changes to Connect.
 
 use super::plan::{Change, Live};
 use super::validate::Wanted;
 use crate::connect_rest::{ConnectRest, RestFailure};
 
-/// The connector as it is.
+/// Reads the connector's live state.
 pub(crate) async fn look(rest: &ConnectRest, wanted: &Wanted) -> Result<Live, RestFailure> {
     let config = rest.config(&wanted.url, &wanted.name).await?;
     let info = match config {

@@ -1,14 +1,16 @@
-//! Pure: when to restart a connector or task that has failed for good. After an error that may pass, its worker starts it again by itself.
+//! Schedules restarts of permanently failed connectors and tasks. Workers handle retriable errors
+//! themselves. No I/O.
 
 use backoff::Backoff;
 use crds::connector::details::AutoRestart;
 use k8s_openapi::jiff::Timestamp;
 
-/// The first restart comes at once. The wait after it doubles with each restart, up to the longest.
+/// The first restart is immediate. Later delays double from this value up to the maximum.
 const BACKOFF: Backoff = Backoff::from_millis(10_000, LONGEST_WAIT_S as u64 * 1000);
 const LONGEST_WAIT_S: i64 = 600;
 
-/// Whether to restart now; `restarts` then counts it. They are forgotten once the last one has helped for the longest wait.
+/// Returns whether to restart now, and counts it in `restarts`. The count resets after the maximum
+/// delay without a failure.
 pub(super) fn is_due(restarts: &mut Option<AutoRestart>, has_failed: bool, now: Timestamp) -> bool {
     let count = restarts.as_ref().map_or(0, |restarts| restarts.count);
     let last = restarts.as_ref().and_then(|restarts| restarts.last.parse::<Timestamp>().ok());
@@ -30,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waits_double_up_to_ten_minutes_and_are_forgotten_after_ten_good_ones() {
+    fn backoff_doubles_to_ten_minutes_and_resets_when_healthy() {
         let at = |second| Timestamp::from_second(second).unwrap();
         let mut restarts = None;
         let due: Vec<_> = (0..2000).filter(|s| is_due(&mut restarts, true, at(*s))).collect();

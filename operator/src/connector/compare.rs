@@ -1,4 +1,4 @@
-//! Compares the configuration of a connector with the one that it should have.
+//! Compares a connector's live and desired configurations.
 
 use std::collections::BTreeMap;
 
@@ -6,13 +6,13 @@ use super::mark;
 use super::plan::Live;
 use super::validate::Wanted;
 
-/// What a worker shows in the place of a secret.
+/// A worker's placeholder for secrets.
 const HIDDEN: &str = "[hidden]";
 
 type Config = BTreeMap<String, String>;
 
-/// Whether the configurations differ, as far as the worker shows them. It may leave the name away, since it is in the path. A mark alone
-/// is not worth a restart of the connector's tasks: it comes with the next change.
+/// Returns whether the visible configurations differ. The worker may omit the name. The mark is
+/// ignored to avoid restarting tasks, and is added with the next change.
 pub(super) fn differs(wanted: &Config, live: &Config) -> bool {
     let is_compared = |key: &str| {
         let is_hidden = wanted.contains_key(key) && live.get(key).is_some_and(|v| v == HIDDEN);
@@ -26,8 +26,8 @@ pub(super) fn differs(wanted: &Config, live: &Config) -> bool {
     compared(wanted) != compared(live)
 }
 
-/// The configuration to write although nothing differs, if the worker hides a part of it: a secret may be another one now. Without any
-/// change, workers do not restart the tasks, so the mark stays as it is.
+/// Returns the configuration to rewrite if the worker redacts values, since a secret may have
+/// changed. Keeps the mark as is, so that an unchanged configuration restarts nothing.
 pub(super) fn with_secrets(wanted: &Wanted, live: &Live) -> Option<Config> {
     let live = live.config.as_ref()?;
     if !live.values().any(|value| value == HIDDEN) {
@@ -39,9 +39,9 @@ pub(super) fn with_secrets(wanted: &Wanted, live: &Live) -> Option<Config> {
     Some(config)
 }
 
-/// Whether the object needs a finalizer: its Connect deletes the connector of an object that is gone only if that has its mark. `None`
-/// while there is no connector, and while one without the mark is not as the object describes it: it may be somebody else's until the
-/// worker takes the change, which brings the mark.
+/// Returns whether the object needs a finalizer, since only marked connectors are cleaned up as
+/// orphans. Returns `None` if there is no connector, or if an unmarked one differs from the spec
+/// and so may be foreign.
 pub(super) fn needs_finalizer(wanted: &Wanted, live: &Live) -> Option<bool> {
     let config = live.config.as_ref()?;
     let has_mark = config.get(mark::KEY) == wanted.config.get(mark::KEY);

@@ -1,4 +1,4 @@
-//! Step one: the Connect that runs it.
+//! Step one: reads the connector's Connect.
 
 use crds::connect::resource::Connect;
 use crds::connector::resource::Connector;

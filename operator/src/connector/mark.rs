@@ -1,13 +1,12 @@
-//! The mark that the operator puts on the connectors that it makes: a key of their configuration that names the Connector object and
-//! its Connect. Workers and connectors take keys that they do not know. By it a Connect knows which connectors have lost their object,
-//! and which never had one.
+//! Marks operator-created connectors with a config key that names their Connector and Connect.
+//! Workers ignore unknown keys. The mark distinguishes orphans from connectors that never had an
+//! object.
 
 use std::collections::BTreeMap;
 
-/// The key.
 pub(super) const KEY: &str = "vltava.dev/object";
 
-/// Marks the configuration of the connector that a Connect runs for the object of its name.
+/// Adds the mark to a connector's configuration.
 pub(super) fn put(
     config: &mut BTreeMap<String, String>,
     namespace: &str,
@@ -17,8 +16,8 @@ pub(super) fn put(
     config.insert(KEY.to_owned(), value(namespace, connect, name));
 }
 
-/// Whether the operator made this connector, for this Connect. A person may have copied the configuration, mark included, from
-/// another connector or from another Connect.
+/// Returns whether the operator created this connector for this Connect. A user may have copied the
+/// mark from elsewhere.
 pub(crate) fn is_marked(
     config: &BTreeMap<String, String>,
     namespace: &str,
@@ -28,7 +27,7 @@ pub(crate) fn is_marked(
     config.get(KEY).is_some_and(|mark| *mark == value(namespace, connect, name))
 }
 
-/// No UID: an object that is made again, as from a backup, must not restart its connector.
+/// Omits the UID, so that restoring an object from a backup does not restart its connector.
 fn value(namespace: &str, connect: &str, name: &str) -> String {
     format!("{namespace}/{connect}/{name}")
 }
@@ -38,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_mark_counts_on_the_connector_that_it_was_made_for_and_on_no_other() {
+    fn mark_is_valid_only_on_its_connector() {
         let mut config = BTreeMap::new();
         assert!(!is_marked(&config, "shop", "demo", "in"));
         put(&mut config, "shop", "demo", "in");

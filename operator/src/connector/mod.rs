@@ -39,11 +39,11 @@ pub(crate) use self::workers::runs_on;
 
 reconciled!(Connector, ConnectorStatus, connector);
 
-/// When to ask for the state again: Connect tells nobody when a task fails.
+/// Resync interval, since Connect sends no notification when a task fails.
 const RESYNC: Duration = Duration::from_secs(10);
-/// When to look again at what waits for its Connect; a change of that comes by itself.
+/// Poll interval while waiting for the Connect, whose changes trigger a reconcile anyway.
 const WAIT: Duration = Duration::from_secs(5);
-/// When to ask again while something is on its way.
+/// Poll interval during changes.
 const POLL: Duration = Duration::from_secs(1);
 
 async fn reconcile(
@@ -73,7 +73,7 @@ async fn reconcile(
     Ok(Outcome::Found { verdict, status, again: Some(again) })
 }
 
-/// Looks at the connector, adds or removes the object's finalizer by what is there, acts on its annotations, and makes the next change.
+/// Reads the connector, updates the finalizer, handles annotations and makes the next change.
 async fn look_and_act(
     object: &Connector,
     connect: &Connect,
@@ -85,7 +85,7 @@ async fn look_and_act(
         Ok(live) => live,
         Err(failure) => return Ok(Err(failure)),
     };
-    // Workers of its own stop with the object.
+    // Dedicated workers are deleted with the object.
     if object.spec.workers.is_none()
         && let Some(needed) = compare::needs_finalizer(wanted, &live)
     {
@@ -106,7 +106,7 @@ async fn look_and_act(
     }))
 }
 
-/// One order, if one is needed, else the state.
+/// Sends one change if needed, or else reports the state.
 async fn carry_out(
     rest: &ConnectRest,
     wanted: &Wanted,
@@ -134,8 +134,8 @@ fn because(failure: RestFailure) -> Verdict {
     }
 }
 
-/// The object goes. Its Connect deletes the connector, unless that has no mark: then the object has a finalizer, and the connector is
-/// deleted here, if its Connect is still there. Workers of its own are never waited for: Kubernetes deletes their Connect.
+/// Handles deletion. The Connect cleans up marked connectors. Unmarked ones have a finalizer and
+/// are deleted here if the Connect still exists. Dedicated workers are left to garbage collection.
 async fn delete(object: &Connector, ctx: &Context) -> Result<Outcome<ConnectorStatus>, ApiFailure> {
     if !finalizer::has(object) {
         return Ok(Outcome::Gone);

@@ -1,4 +1,4 @@
-//! Carries out what a Connector's annotations ask for, and keeps the details in its status current.
+//! Executes a Connector's annotation requests and updates its status details.
 
 use crds::connector::details::AUTO_RESTART;
 use crds::connector::resource::Connector;
@@ -18,10 +18,11 @@ use crate::connect_rest::ConnectRest;
 use crate::context::Context;
 use crate::verdict::Verdict;
 
-/// Longest list of offsets in a status.
+/// Maximum size of the offsets in a status.
 const MAX_OFFSETS_BYTES: usize = 64 << 10;
 
-/// Sends at most one request. Returns what to say instead of that the connector is ready or, as `Ready`, beside it.
+/// Sends at most one request. Returns a verdict that replaces the ready verdict or, if `Ready`,
+/// extends it.
 pub(super) async fn operate(
     object: &Connector,
     ctx: &Context,
@@ -88,10 +89,10 @@ fn has_failed(wanted: &Wanted, live: &Live) -> bool {
     status::status(wanted, live).0.reason() == Reason::ConnectorFailed
 }
 
-/// The offsets as the status shows them; `None` if the workers do not answer.
+/// Returns the offsets for the status, or `None` if the workers do not respond.
 async fn offsets(rest: &ConnectRest, wanted: &Wanted) -> Option<String> {
     let mut offsets = rest.offsets(&wanted.url, &wanted.name).await.ok()??;
-    // Another order would be another status.
+    // Sort to keep the status stable.
     offsets.sort_by_cached_key(Value::to_string);
     let text = json!({"offsets": offsets}).to_string();
     Some(match text.len() {

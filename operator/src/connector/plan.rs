@@ -1,4 +1,4 @@
-//! Step three, pure: the one next order to Connect, if one is needed.
+//! Step three: plans the next change, without I/O.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use super::compare::differs;
 use super::validate::Wanted;
 use crate::connect_rest::ConnectorInfo;
 
-/// The connector as it is.
+/// A connector's live state.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Live {
     /// `None` if there is no connector of that name.
@@ -17,7 +17,7 @@ pub(crate) struct Live {
     pub(crate) info: Option<ConnectorInfo>,
 }
 
-/// One order to Connect.
+/// A change to send to Connect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Change {
     Create,
@@ -27,7 +27,7 @@ pub(crate) enum Change {
 }
 
 impl Change {
-    /// For the status.
+    /// Describes the change for the status.
     pub(crate) fn describe(self) -> &'static str {
         match self {
             Self::Create => "creating the connector",

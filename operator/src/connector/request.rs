@@ -1,7 +1,7 @@
-//! Pure: which request by an annotation is next.
+//! Selects the next annotation request. No I/O.
 //!
-//! A request is sent at most once: it is recorded in the status first, and a recorded value is no request any more. One that cannot be
-//! carried out is recorded too, or it would take effect much later, when nobody expects it.
+//! Requests are recorded in the status before being sent, so each is sent at most once. Requests
+//! that cannot run are recorded too, so that they do not take effect unexpectedly later.
 
 use std::collections::BTreeMap;
 
@@ -14,14 +14,14 @@ use serde_json::Value;
 use crate::hash;
 use crate::verdict::Verdict;
 
-/// Longest value that the status repeats, in bytes.
+/// Maximum length of a value stored verbatim in the status.
 const MAX_ID_BYTES: usize = 64;
-/// Values before the last one that the status remembers, so that a revert in Git repeats nothing.
+/// Number of earlier values remembered, so that a Git revert repeats no request.
 const MAX_EARLIER: usize = 16;
 
 type Annotations = BTreeMap<String, String>;
 
-/// What an annotation asks for.
+/// The type of an annotation request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     ResetOffsets,
@@ -29,7 +29,7 @@ pub(super) enum Kind {
     Restart,
 }
 
-/// What is sent to the workers.
+/// A call to the workers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Call {
     ResetOffsets,
@@ -37,10 +37,11 @@ pub(super) enum Call {
     Restart,
 }
 
-/// The connector, as far as requests depend on it.
+/// The connector state that requests depend on.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Situation {
-    /// Whether the operator sees the object for the first time. It may have been made again from a file with an old request.
+    /// Whether this is the object's first reconcile. It may have been recreated with a stale
+    /// annotation.
     pub(super) is_new: bool,
     /// Whether the connector has the configuration and the state of the spec.
     pub(super) is_as_specified: bool,
@@ -48,7 +49,7 @@ pub(super) struct Situation {
 }
 
 impl Kind {
-    /// In the order in which they are carried out.
+    /// All kinds, in execution order.
     const ALL: [Self; 3] = [Self::ResetOffsets, Self::AlterOffsets, Self::Restart];
 
     pub(super) fn annotation(self) -> &'static str {
@@ -71,7 +72,7 @@ impl Kind {
         annotations.get(self.annotation()).map(|value| value.trim()).filter(|v| !v.is_empty())
     }
 
-    /// The record of the value that the annotation has now.
+    /// Returns the record of the annotation's current value.
     fn current<'a>(
         self,
         annotations: &Annotations,
@@ -104,7 +105,7 @@ fn ids(last: &Request) -> Vec<String> {
     std::iter::once(&last.id).chain(&last.earlier).cloned().collect()
 }
 
-/// Records new requests in `details`, up to the first that is to be sent, and returns that one.
+/// Records new requests in `details` up to the first one to send, and returns it.
 pub(super) fn next(
     annotations: &Annotations,
     details: &mut ConnectorDetails,
@@ -134,7 +135,7 @@ pub(super) fn next(
     None
 }
 
-/// The verdict on a request that was not carried out, or not for certain, for as long as its annotation is there.
+/// Returns the verdict for a failed or unconfirmed request while its annotation remains.
 pub(super) fn failure(
     annotations: &Annotations,
     details: &mut ConnectorDetails,

@@ -1,4 +1,4 @@
-//! Pure: the rights that a connector needs on a protected cluster, as far as its configuration shows them.
+//! Derives a connector's ACLs from its configuration. No I/O.
 
 use std::collections::BTreeMap;
 
@@ -13,11 +13,11 @@ use crate::user::Rights;
 
 type Config = BTreeMap<String, String>;
 
-/// What a connector needs.
+/// A connector's required permissions.
 #[derive(Debug)]
 pub(crate) struct Needs {
     pub(crate) rights: Rights,
-    /// The field of `access` that has to name topics, as the configuration does not.
+    /// The `access` field that must list topics that cannot be derived.
     unknown: Option<&'static str>,
 }
 
@@ -33,7 +33,7 @@ impl Needs {
         let value = |key: &str| config.get(key).map(|v| v.trim()).filter(|v| !v.is_empty());
         let is_sink = value("topics").or(value("topics.regex")).is_some();
         let (topics, field, operations) = if is_sink {
-            // Its offsets are reset by deleting the group.
+            // Resetting offsets deletes the group.
             rights.allow(Group, &format!("connect-{name}"), &[Read, Delete]);
             let mut topics: Vec<_> = list(config, "topics").map(topic_names::whole).collect();
             topics.extend(value("topics.regex").into_iter().flat_map(topic_names::of_regex));
@@ -54,7 +54,7 @@ impl Needs {
         Self { rights, unknown: (!is_known).then_some(field) }
     }
 
-    /// What a person has to write before the connector can work.
+    /// Explains what the user must add for the connector to work.
     pub(crate) fn problem(&self, object: &Connector) -> Option<String> {
         let field = self.unknown?;
         let names = |access: &Access| {
@@ -75,7 +75,7 @@ impl Needs {
 mod tests {
     use super::*;
 
-    /// The topics that it gets rights to, and `?` if there are others.
+    /// Returns the granted topics, with `?` for unknown ones.
     fn topics(config: &[(&str, &str)]) -> String {
         let config = config.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
         let needs = Needs::of_config("x", &config);

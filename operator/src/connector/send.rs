@@ -1,4 +1,4 @@
-//! Sends a request of an annotation, and sends it again where that cannot do it twice.
+//! Sends annotation requests, retrying only where that is safe.
 
 use std::time::Duration;
 
@@ -8,13 +8,14 @@ use super::request::Call;
 use super::validate::Wanted;
 use crate::connect_rest::{ConnectRest, RestFailure};
 
-/// Attempts at one change of offsets, all within one pass, in which nothing resumes the connector.
+/// Attempts per offset change. All run in one reconcile, so the connector cannot resume in between.
 const OFFSETS_ATTEMPTS: usize = 3;
-/// Attempts at a restart that no worker takes. In each a worker waits 10 s for a leader, so they outlast a lost leader's session.
+/// Attempts for an unaccepted restart. Each waits 10 s for a leader, so together they outlast a
+/// lost leader's session.
 const RESTART_ATTEMPTS: usize = 4;
 const RETRY_DELAY: Duration = Duration::from_secs(2);
 
-/// What the status says of a request.
+/// A request's result and message.
 type Outcome = (RequestResult, Option<String>);
 
 pub(super) async fn send(rest: &ConnectRest, wanted: &Wanted, call: &Call) -> Outcome {
@@ -35,7 +36,7 @@ pub(super) async fn send(rest: &ConnectRest, wanted: &Wanted, call: &Call) -> Ou
 
 struct Attempts {
     left: usize,
-    /// Offsets can be written twice to the same effect; a restart would happen twice.
+    /// Offset changes are idempotent, but restarts are not.
     is_idempotent: bool,
     may_be_done: bool,
 }
@@ -47,13 +48,13 @@ impl Attempts {
         Self { left, is_idempotent, may_be_done: false }
     }
 
-    /// `None` if the request is to be sent again.
+    /// Returns `None` to retry.
     fn after(&mut self, answer: Result<(), RestFailure>) -> Option<Outcome> {
         let Err(failure) = answer else { return Some((RequestResult::Done, None)) };
         self.left = self.left.saturating_sub(1);
         let may_repeat = match failure {
             RestFailure::Refused(_) => false,
-            // Offsets may be refused with 409 after a part of them is written.
+            // An offset change can return 409 after a partial write.
             RestFailure::NotTaken(_) if !self.is_idempotent => true,
             RestFailure::NotTaken(_) | RestFailure::Later(_) => {
                 self.may_be_done = true;
@@ -77,7 +78,7 @@ mod tests {
 
     use super::*;
 
-    /// The result after the last of these statuses, none of the others having ended the attempts.
+    /// Returns the result after these statuses, of which only the last may be final.
     fn result(call: &Call, statuses: &[u16]) -> RequestResult {
         let answer = |status: &u16| match status {
             200 => Ok(()),
@@ -91,14 +92,14 @@ mod tests {
     }
 
     #[test]
-    fn a_restart_is_sent_again_only_if_no_worker_has_taken_it() {
+    fn retries_restart_only_if_not_accepted() {
         assert_eq!(result(&Call::Restart, &[409, 409, 200]), Done);
         assert_eq!(result(&Call::Restart, &[409, 500]), Sent);
         assert_eq!(result(&Call::Restart, &[409; RESTART_ATTEMPTS]), Failed);
     }
 
     #[test]
-    fn a_refusal_does_not_hide_that_an_earlier_attempt_may_have_changed_offsets() {
+    fn rejection_after_ambiguous_attempt_keeps_result_unknown() {
         assert_eq!(result(&Call::ResetOffsets, &[400]), Failed);
         assert_eq!(result(&Call::ResetOffsets, &[500, 400]), Sent);
         assert_eq!(result(&Call::ResetOffsets, &[500, 409, 200]), Done);

@@ -1,4 +1,4 @@
-//! After the steps: what the connector and its tasks do.
+//! Computes the status of the connector and its tasks.
 
 use std::collections::BTreeMap;
 
@@ -11,13 +11,13 @@ use super::validate::Wanted;
 use crate::connect_rest::ConnectorInfo;
 use crate::verdict::Verdict;
 
-/// Shorter values are not looked for: they would blot out whole sentences.
+/// Shorter secrets are not redacted, since they would match ordinary text.
 const MIN_SECRET_CHARS: usize = 3;
 /// Longest trace in the status, in characters.
 const MAX_TRACE_CHARS: usize = 400;
-/// How a worker begins the trace of a failure after which it starts the connector or task again.
+/// Trace prefix of a failure that the worker will retry.
 const TRYING_AGAIN: &str = "trying again: ";
-/// Most tasks that the status lists.
+/// Maximum number of tasks listed in the status.
 const MAX_TASKS: usize = 100;
 
 pub(crate) fn status(wanted: &Wanted, live: &Live) -> (Verdict, ConnectorStatus) {
@@ -75,13 +75,13 @@ fn failure(info: &ConnectorInfo, config: &BTreeMap<String, String>) -> Option<St
     Some(format!("task {} failed: {}", task.id, line(&task.trace)))
 }
 
-/// What a person should know of tasks that run, such as that a file was read again from its start.
+/// Collects messages from running tasks, such as that a file was reread.
 fn notes(info: &ConnectorInfo, config: &BTreeMap<String, String>) -> String {
     let noted = info.tasks.iter().filter_map(|task| Some((task.id, task.message.as_deref()?)));
     noted.map(|(id, note)| format!("; task {id}: {}", first_line(note, config))).collect()
 }
 
-/// The workers' words, without secrets.
+/// Copies the workers' status with secrets redacted.
 pub(crate) fn copy(info: &ConnectorInfo, config: &BTreeMap<String, String>) -> ConnectorStatus {
     let task = |task: &crate::connect_rest::TaskInfo| TaskStatus {
         id: task.id,
@@ -101,7 +101,7 @@ pub(crate) fn copy(info: &ConnectorInfo, config: &BTreeMap<String, String>) -> C
     }
 }
 
-/// The first line of a trace, cut and without secrets.
+/// Returns the first line of a trace, truncated and redacted.
 fn first_line(trace: &str, config: &BTreeMap<String, String>) -> String {
     let mut line = trace.trim().lines().next().unwrap_or_default().to_owned();
     let secrets = config.iter().flat_map(|(key, value)| secrets_of(key, value));
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_worker_says_of_a_running_task_is_in_the_message() {
+    fn message_includes_notes_of_running_tasks() {
         let message = "in.txt was changed before byte 5, so it was read from its start";
         let (verdict, _) = look(
             ConnectorState::Running,
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn a_task_that_its_worker_starts_again_does_not_stall() {
+    fn retrying_task_does_not_stall() {
         let (verdict, _) = look(
             ConnectorState::Running,
             serde_json::json!({"connector": {"state": "RUNNING"}, "tasks": [
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_paused_connector_is_as_the_spec_asks() {
+    fn paused_connector_matches_spec() {
         let info = serde_json::json!({"connector": {"state": "PAUSED"}, "tasks": [{"id": 0, "state": "PAUSED"}]});
         let (verdict, _) = look(ConnectorState::Paused, info);
         assert_eq!(

@@ -1,4 +1,5 @@
-//! Reads and writes the details in a Connector's status. They are read from the API server: a cache may not show yet that a request was sent.
+//! Reads and writes a Connector's status details. Bypasses the cache, which may not show a sent
+//! request yet.
 
 use std::collections::BTreeMap;
 
@@ -12,20 +13,20 @@ use serde_json::json;
 use crate::api::{self, ApiFailure};
 use crate::context::Context;
 
-/// What the API server has of a Connector.
+/// A Connector's stored status details.
 #[derive(Debug)]
 pub(super) struct Stored {
     pub(super) annotations: BTreeMap<String, String>,
     pub(super) details: ConnectorDetails,
-    /// Whether the status has no record of earlier annotations: the object is new, or an older definition of the kind has dropped it.
-    /// Every write of the details has `taskCount`.
+    /// Whether the status lacks annotation records, because the object is new or an older CRD
+    /// pruned them. Every write includes `taskCount`.
     pub(super) is_new: bool,
     /// The version that was read, until the first write.
     version: Option<String>,
 }
 
 impl Stored {
-    /// `None` if the object has another spec by now, or details that only a newer release understands.
+    /// Returns `None` if the spec has changed or the details are from a newer release.
     pub(super) async fn read(
         object: &Connector,
         ctx: &Context,
@@ -46,10 +47,10 @@ impl Stored {
         }))
     }
 
-    /// Writes details that differ. The first write fails if the object has changed since it was read, so that two operators cannot both
-    /// record one request. Later ones record what has happened, whatever has changed.
+    /// Writes changed details. The first write is conditional on the version read, so that two
+    /// operators cannot both record a request. Later writes are unconditional.
     ///
-    /// Returns whether the API server has kept them. It drops fields that an older definition of the kind does not have.
+    /// Returns whether the details were stored, since an older CRD prunes unknown fields.
     pub(super) async fn write(
         &mut self,
         object: &Connector,

@@ -1,12 +1,12 @@
-//! Pure: the topics that a connector's configuration names. Each is a name, a prefix with `*` behind it, or `None` where not even its
-//! beginning is known.
+//! Extracts topics from a connector's configuration, each as a name, a `prefix*`, or `None` if
+//! unknown. No I/O.
 
 use std::collections::BTreeMap;
 
 type Config = BTreeMap<String, String>;
 type Name = Option<String>;
 
-/// Most names that routers may lead to. Each router can double them.
+/// Maximum number of names after routing. Each router can double the count.
 const MAX_NAMES: usize = 256;
 
 fn is_legal(c: char) -> bool {
@@ -18,12 +18,12 @@ pub(super) fn list<'a>(config: &'a Config, key: &str) -> impl Iterator<Item = &'
     items.map(str::trim).filter(|item| !item.is_empty())
 }
 
-/// A value that is a topic's name, and no reference to a config provider.
+/// Parses a literal topic name that is not a config provider reference.
 pub(super) fn whole(text: &str) -> Name {
     text.chars().all(is_legal).then(|| text.to_owned())
 }
 
-/// What a text begins with, up to the first character that no name has.
+/// Returns the prefix up to the first character that is invalid in a topic name.
 fn beginning(text: &str) -> Name {
     match text.find(|c| !is_legal(c)) {
         None if !text.is_empty() => Some(text.to_owned()),
@@ -32,9 +32,9 @@ fn beginning(text: &str) -> Name {
     }
 }
 
-/// One for each alternative.
+/// Returns one name per alternative.
 pub(super) fn of_regex(regex: &str) -> Vec<Name> {
-    // Flags and quotes change what the characters behind them mean.
+    // Flags and quoting change the meaning of the following characters.
     if regex.replace("(?:", "").contains("(?") || regex.contains("\\Q") {
         return vec![None];
     }
@@ -74,7 +74,7 @@ fn of_alternative(regex: &str) -> Name {
     beginning(&name)
 }
 
-/// Where a source writes, before and after each of its routers: a router may leave a record as it is.
+/// Returns a source's topics before and after each router, since a router may not match.
 pub(super) fn of_source(config: &Config) -> Vec<Name> {
     let mut names: Vec<_> =
         list(config, "topic").chain(list(config, "kafka.topic")).map(whole).collect();

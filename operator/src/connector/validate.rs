@@ -1,4 +1,4 @@
-//! Step two, pure: the configuration as Connect takes it, or why it cannot be.
+//! Step two: validates the spec and builds the Connect configuration, without I/O.
 
 use std::collections::BTreeMap;
 
@@ -14,13 +14,13 @@ use crate::references::{awaited, ready_reason};
 use crate::verdict::Verdict;
 use crate::{api, connect};
 
-/// What the connector will be. The steps after this one do not read the spec.
+/// The desired state. Later steps do not read the spec.
 #[derive(Clone, Debug)]
 pub(crate) struct Wanted {
     pub(crate) name: String,
-    /// Where the REST API is.
+    /// The REST API's URL.
     pub(crate) url: String,
-    /// With class, name, number of tasks and the mark.
+    /// Includes the class, name, task count and mark.
     pub(crate) config: BTreeMap<String, String>,
     pub(crate) state: ConnectorState,
 }
@@ -49,7 +49,7 @@ pub(crate) fn validate<'a>(
     Ok((Wanted { name, url, config, state: spec.state }, found))
 }
 
-/// The Connect, if the Connector may use it and a worker is ready, even if the Connect as a whole is not what its spec asks for.
+/// Returns the Connect if the Connector may use it and any worker is ready.
 fn serving<'a>(object: &Connector, found: Option<&'a Connect>) -> Result<&'a Connect, Verdict> {
     let Some(name) = object.connect_name() else {
         let text = "the spec must have either connectRef or workers";

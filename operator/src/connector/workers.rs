@@ -1,6 +1,6 @@
-//! The Connect of a Connector that has workers of its own. The Connector owns it, so Kubernetes deletes it with the Connector.
+//! Manages a Connector's dedicated Connect, which is garbage collected with it.
 //!
-//! It is created and replaced, not applied: an apply would take over a Connect that somebody has just made under that name.
+//! Uses create and replace, since an apply could take over a concurrently created Connect.
 
 use crds::Reason;
 use crds::connect::resource::{Connect, ConnectSpec};
@@ -20,7 +20,7 @@ use crate::verdict::{self, Verdict};
 const OWNER_KEY: &str = "vltava.dev/connector";
 const CONFIG_TOPIC: &str = "config.storage.topic";
 
-/// Makes or changes the Connect, if the Connector has workers. Gives the Connect as it is then.
+/// Creates or updates the dedicated Connect, if any, and returns it.
 pub(super) async fn apply(
     object: &Connector,
     found: Option<Connect>,
@@ -49,8 +49,8 @@ fn next(object: &Connector, found: Option<&Connect>) -> Option<Connect> {
     is_due.then(|| Connect { spec, ..found.clone() })
 }
 
-/// Image, configuration but for the config topic, and settings of pods stay as whoever may edit the Connect has set them. A Connector
-/// that has `workers.pod` decides the placement.
+/// Preserves the Connect's image, pod settings and configuration, except for the config topic.
+/// `workers.pod` overrides the placement.
 fn spec(object: &Connector, workers: &Workers, found: Option<&ConnectSpec>) -> ConnectSpec {
     let mut spec = found.cloned().unwrap_or_else(|| ConnectSpec::new(workers.cluster_ref.clone()));
     spec.cluster_ref = workers.cluster_ref.clone();
@@ -67,13 +67,14 @@ fn spec(object: &Connector, workers: &Workers, found: Option<&ConnectSpec>) -> C
     spec
 }
 
-/// Each object has its own: in that of a deleted Connector, the workers would find its connector and start it.
+/// The topic is unique per object, so that workers never start a deleted Connector's connector.
 fn config_topic(object: &Connector) -> String {
     let group = group_id(&workers_name(&object.name_any()));
     format!("{group}-configs-{}", object.uid().unwrap_or_default())
 }
 
-/// Why the Connector may not use this Connect: it needs its own and this is not, or this is another Connector's own.
+/// Returns a verdict if the Connector needs a dedicated Connect but does not own this one, or
+/// another Connector owns it.
 pub(super) fn refusal(object: &Connector, connect: &Connect) -> Option<Verdict> {
     let name = connect.name_any();
     match owner(connect) {
@@ -112,7 +113,7 @@ fn owner(connect: &Connect) -> Option<&OwnerReference> {
     owners.find(|owner| owner.kind == Connector::KIND && owner.api_version.starts_with(crds::GROUP))
 }
 
-/// What the Connector says while its own workers are not as its spec asks. Nobody has written their Connect, so nobody looks there.
+/// Surfaces an unready dedicated Connect in the Connector's status, where users look.
 pub(super) fn unready(object: &Connector, connect: &Connect) -> Option<Verdict> {
     object.spec.workers.as_ref()?;
     let generation = connect.metadata.generation;

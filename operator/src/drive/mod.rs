@@ -1,4 +1,4 @@
-//! Runs the steps of one kind for each of its objects, and writes what they found into the status.
+//! The generic controller loop, which reconciles each object and writes its status.
 
 mod census;
 pub(crate) mod topics;
@@ -28,45 +28,42 @@ use crate::installation::Keeper;
 use crate::metrics::Metrics;
 use crate::verdict::Verdict;
 
-/// Objects of one kind that are reconciled at once.
+/// Maximum concurrent reconciles per kind.
 const CONCURRENCY: u16 = 16;
-/// When to look again whether the lease is this operator's. If it is not, the process is about to end.
+/// Requeue delay without the leader lease, in which case the process is about to exit.
 const WITHOUT_LEASE: Duration = Duration::from_secs(5);
-/// When to look again whether another installation of the operator still looks after a namespace.
+/// Requeue delay while another installation manages the namespace.
 const ELSEWHERE: Duration = Duration::from_secs(30);
-/// Longest wait after a request that the API server did not answer.
+/// Maximum backoff while the API server is unreachable.
 const UNREACHABLE: Duration = Duration::from_secs(5);
-/// Failures in a row after which the status says so; fewer are a hiccup.
+/// Number of consecutive failures before they are reported in the status.
 const FAILURES_TO_TELL: u32 = 3;
 
-/// A kind that the operator acts upon.
+/// A kind that the operator reconciles.
 pub(crate) trait Reconciled: Namespaced + Send + Sync + 'static {
-    /// Its status.
     type Status: Clone + PartialEq + Default + Serialize + Send + Sync;
-    /// Its name, as in YAML.
     const KIND: &'static str;
-    /// Field manager of what is applied for it.
+    /// The field manager for server-side apply.
     const MANAGER: &'static str;
 
     /// The status as it was last written.
     fn status(&self) -> Option<&Self::Status>;
-    /// A status' conditions.
     fn conditions(status: &Self::Status) -> &[Condition];
     /// Writes generation and conditions into a status.
     fn seal(status: &mut Self::Status, generation: Option<i64>, conditions: Vec<Condition>);
-    /// Dereference, validate, build, apply, and what was found.
+    /// Runs the dereference, validate, build and apply steps.
     fn reconcile(
         object: &Self,
         ctx: &Context,
     ) -> impl Future<Output = Result<Outcome<Self::Status>, ApiFailure>> + Send;
 }
 
-/// What a reconcile leaves to be done.
+/// The result of a reconcile.
 #[derive(Debug)]
 pub(crate) enum Outcome<S> {
-    /// The status to write, and when to look again if nothing happens.
+    /// The status to write and the requeue delay.
     Found { verdict: Verdict, status: S, again: Option<Duration> },
-    /// Nothing: the object is being deleted and nobody will read its status.
+    /// The object is being deleted, so no status is written.
     Gone,
 }
 
@@ -120,7 +117,7 @@ pub(crate) async fn run<K: Reconciled>(
     follow(results, store, metrics).await;
 }
 
-/// When to repeat a pass that has failed.
+/// Returns the requeue action for a failed reconcile.
 fn retry<K: Reconciled>(
     object: Arc<Guarded<K>>,
     failure: &ApiFailure,
@@ -148,7 +145,7 @@ async fn follow<K: Reconciled, T>(
     }
 }
 
-/// One pass over one object.
+/// Reconciles one object.
 async fn one<K: Reconciled>(guard: &Guarded<K>, ctx: &Context) -> Result<Action, ApiFailure> {
     let began = Instant::now();
     if !ctx.tenure.holds().await? {
@@ -199,7 +196,7 @@ fn word(verdict: &Verdict) -> &'static str {
     }
 }
 
-/// A request failed: try again later, and tell the person if it is no hiccup.
+/// Requeues after an API failure, and reports it in the status if it persists.
 async fn fail<K: Reconciled>(object: &K, ctx: &Context, uid: &str, failure: &ApiFailure) -> Action {
     let (failures, wait) = again(ctx, uid, failure);
     tracing::warn!(
@@ -209,13 +206,14 @@ async fn fail<K: Reconciled>(object: &K, ctx: &Context, uid: &str, failure: &Api
     if (failure.is_refusal() || failures >= FAILURES_TO_TELL)
         && let Err(error) = write_failure(object, ctx, &failure.verdict()).await
     {
-        // It is one failure and not two, and the next pass says it again.
+        // Do not count a second failure. The next reconcile reports it again.
         tracing::debug!(kind = K::KIND, name = object.name_any(), %error, "failed to report a failure");
     }
     Action::requeue(wait)
 }
 
-/// Changes the conditions alone. The rest stays as it was last written, not as a cache has it: what is under way is gone by.
+/// Updates only the conditions. The rest comes from the live status, not the cache, since it
+/// records operations in progress.
 async fn write_failure<K: Reconciled>(
     seen: &K,
     ctx: &Context,
@@ -226,20 +224,20 @@ async fn write_failure<K: Reconciled>(
     let Some(mut object) = object.filter(|object| object.uid() == seen.uid()) else {
         return Ok(());
     };
-    // It is this generation that was acted upon.
+    // Report the generation that was reconciled.
     object.meta_mut().generation = seen.meta().generation;
     let status = object.status().cloned().unwrap_or_default();
     write(&object, ctx, verdict, status).await
 }
 
-/// Counts a failure of an object; gives the failures in a row, and the wait. That nobody answers is not the object's
-/// fault, and is over all of a sudden.
+/// Records a failure and returns the count and delay. The delay stays short for API server outages,
+/// which end abruptly.
 fn again(ctx: &Context, uid: &str, failure: &ApiFailure) -> (u32, Duration) {
     let (failures, wait) = ctx.backoff.failed(uid);
     (failures, if failure.is_answer() { wait } else { wait.min(UNREACHABLE) })
 }
 
-/// Writes the status if it differs from what is there, and publishes an Event if the object's readiness changed.
+/// Writes the status if it changed, and publishes an Event if readiness changed.
 async fn write<K: Reconciled>(
     object: &K,
     ctx: &Context,
@@ -305,8 +303,8 @@ pub(crate) async fn publish_event<K: Reconciled>(object: &K, ctx: &Context, even
     }
 }
 
-/// An object that does not read as its kind, as after a downgrade: say so in its conditions and leave it alone. The rest of the status
-/// stays, also what only a newer release understands: it may be all that is known of something under way.
+/// Sets the conditions of an object that fails to deserialize, as after a downgrade. Preserves the
+/// rest of the status, including unknown fields, which may record an operation in progress.
 async fn refuse<K: Reconciled>(invalid: &InvalidObject, ctx: &Context) -> Result<(), ApiFailure> {
     let meta = &invalid.metadata;
     let (Some(name), Some(namespace)) = (&meta.name, &meta.namespace) else { return Ok(()) };

@@ -1,4 +1,4 @@
-//! Whole passes over an object, against an API server that remembers.
+//! Full reconciles against a stateful fake API server.
 
 use crds::Topic;
 use crds::cluster::resource::Cluster;
@@ -79,7 +79,7 @@ async fn a_status_is_written_when_it_changes_and_not_again() {
 }
 
 #[tokio::test]
-async fn an_api_server_that_was_away_for_long_is_soon_asked_again() {
+async fn retries_promptly_after_long_api_server_outage() {
     let (api, ctx) = FakeApi::start().await;
     api.put(
         &path::<Topic>("lines"),
@@ -98,7 +98,7 @@ async fn an_api_server_that_was_away_for_long_is_soon_asked_again() {
 }
 
 #[tokio::test]
-async fn a_failure_leaves_what_was_written_since_the_cache_was_filled() {
+async fn failure_preserves_status_newer_than_cache() {
     let (api, ctx) = three_brokers(None).await;
     let seen = guard::<Cluster>(&api, "demo");
     let mut cluster = api.get(&path::<Cluster>("demo")).unwrap();
@@ -112,7 +112,7 @@ async fn a_failure_leaves_what_was_written_since_the_cache_was_filled() {
 }
 
 #[tokio::test]
-async fn an_object_that_does_not_read_is_stalled_and_harms_nobody() {
+async fn undeserializable_object_stalls_without_affecting_others() {
     let (api, ctx) = FakeApi::start().await;
     api.put(
         &path::<Topic>("odd"),
@@ -124,7 +124,7 @@ async fn an_object_that_does_not_read_is_stalled_and_harms_nobody() {
 }
 
 #[tokio::test]
-async fn an_object_that_does_not_read_keeps_what_its_status_remembers() {
+async fn undeserializable_object_keeps_its_status() {
     let (api, ctx) = FakeApi::start().await;
     let mut cluster = object("Cluster", "demo", json!({"fromTheFuture": 1}));
     let since = "2026-01-01T00:00:00Z";
@@ -152,7 +152,7 @@ async fn a_topic_with_deletion_policy_delete_waits_for_its_cleanup() {
         api.get(&path::<Topic>("lines")).unwrap()["metadata"]["finalizers"],
         json!(["vltava.dev/cleanup"])
     );
-    // Without its cluster there is nothing left to clean up, and the object may go.
+    // Without its cluster there is nothing to clean up, so the finalizer is removed.
     let mut deleted = api.get(&path::<Topic>("lines")).unwrap();
     deleted["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
     api.put(&path::<Topic>("lines"), deleted);
@@ -161,7 +161,7 @@ async fn a_topic_with_deletion_policy_delete_waits_for_its_cleanup() {
 }
 
 #[tokio::test]
-async fn a_cluster_is_applied_with_its_pods_last_and_the_same_way_again() {
+async fn applies_pods_last_and_is_idempotent() {
     let (api, ctx) = FakeApi::start().await;
     api.put(&path::<Cluster>("demo"), object("Cluster", "demo", json!({})));
     one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
@@ -175,7 +175,7 @@ async fn a_cluster_is_applied_with_its_pods_last_and_the_same_way_again() {
     let cluster: Guarded<Cluster> = guard(&api, "demo");
     assert_eq!(cluster.name_any(), "demo");
     one::<Cluster>(&cluster, &ctx).await.unwrap();
-    // The same again, but for what is made once: the identity, certificates, and a StatefulSet that is as it should be.
+    // The same requests, except for the identity, certificates and the up-to-date StatefulSet.
     let made_once = [
         "configmaps/demo-identity",
         "secrets/demo-authority-key",
@@ -195,7 +195,7 @@ fn sets(writes: &[String]) -> Vec<&str> {
     writes.iter().filter_map(|path| path.split("/statefulsets/").nth(1)).collect()
 }
 
-/// What Kubernetes would make of the StatefulSets: pods, ready or crashing. The turn of those that are ready is over.
+/// Simulates Kubernetes starting the pods, ready or crashing. Ends the turns of ready ones.
 fn start_pods(api: &FakeApi, ids: std::ops::Range<i32>, crashing: Option<i32>) {
     for id in ids {
         let path = format!("/apis/apps/v1/namespaces/shop/statefulsets/demo-{id}");
@@ -246,7 +246,7 @@ async fn three_brokers(crashing: Option<i32>) -> (FakeApi, crate::context::Conte
 }
 
 #[tokio::test]
-async fn three_brokers_start_at_once_and_their_identity_stays() {
+async fn three_brokers_start_together_and_keep_identity() {
     let (api, ctx) = three_brokers(None).await;
     let identity = "/api/v1/namespaces/shop/configmaps/demo-identity";
     let first = api.get(identity).unwrap();
@@ -255,7 +255,7 @@ async fn three_brokers_start_at_once_and_their_identity_stays() {
     let writes = api.writes();
     assert!(!writes.contains(&identity.to_owned()), "{writes:?}");
     assert_eq!(api.get(identity).unwrap(), first);
-    // The pods have learned their zone, and are not ready as a cluster before somebody answers.
+    // The pods have their zone. The cluster is not ready until a broker responds.
     let pod = api.get("/api/v1/namespaces/shop/pods/demo-1-0").unwrap();
     assert_eq!(pod["metadata"]["labels"]["topology.kubernetes.io/zone"], "z1");
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
@@ -264,7 +264,7 @@ async fn three_brokers_start_at_once_and_their_identity_stays() {
 }
 
 #[tokio::test]
-async fn nothing_restarts_and_nothing_goes_while_no_broker_answers() {
+async fn no_restart_or_removal_without_broker_response() {
     let (api, ctx) = three_brokers(None).await;
     change(&api, "/spec/config/num.partitions", json!("2"));
     one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
@@ -280,11 +280,11 @@ async fn nothing_restarts_and_nothing_goes_while_no_broker_answers() {
 }
 
 #[tokio::test]
-async fn the_intent_to_remove_is_written_before_anything_is_asked() {
+async fn records_removal_intent_before_querying_brokers() {
     let (api, ctx) = three_brokers(None).await;
     let cluster = json!({"removeIds": [1], "replicas": 2});
     change(&api, "/spec/brokers", cluster);
-    // As if the defaults were the person's own, so that the change of the count changes no configuration.
+    // Set the defaults explicitly, so that scaling changes no configuration.
     let config = json!({"num.partitions": "1", "default.replication.factor": "3", "min.insync.replicas": "2",
         "offsets.topic.replication.factor": "3"});
     change(&api, "/spec/config", config);
@@ -295,7 +295,7 @@ async fn the_intent_to_remove_is_written_before_anything_is_asked() {
 }
 
 #[tokio::test]
-async fn a_crashing_broker_gets_a_corrected_spec_at_once_and_the_others_do_not() {
+async fn only_crashing_broker_is_updated_immediately() {
     let (api, ctx) = three_brokers(Some(1)).await;
     one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
@@ -310,7 +310,7 @@ async fn a_crashing_broker_gets_a_corrected_spec_at_once_and_the_others_do_not()
 
 const CLAIM: &str = "/api/v1/namespaces/shop/persistentvolumeclaims/data-demo-1";
 
-/// Says something of a volume, as Kubernetes or a person does.
+/// Sets a claim's annotation and phase.
 fn claim(api: &FakeApi, annotation: &str, phase: &str) {
     let mut claim = api.get(CLAIM).unwrap();
     claim["metadata"]["uid"] = json!("u-1");
@@ -336,7 +336,7 @@ async fn a_lost_volume_is_named_and_kept_while_no_broker_answers() {
 }
 
 #[tokio::test]
-async fn a_volume_that_goes_is_written_down_then_deleted_with_its_pod_and_made_anew() {
+async fn replacement_is_recorded_before_volume_is_deleted_and_recreated() {
     let (api, ctx) = FakeApi::start().await;
     let spec = json!({"brokers": {"replicas": 1, "removeIds": [0]}});
     api.put(&path::<Cluster>("demo"), object("Cluster", "demo", spec));
@@ -353,7 +353,7 @@ async fn a_volume_that_goes_is_written_down_then_deleted_with_its_pod_and_made_a
     let writes = api.writes();
     let deleted: Vec<_> = writes.iter().filter_map(|w| w.strip_prefix("DELETE ")).collect();
     assert_eq!(deleted, [CLAIM, "/api/v1/namespaces/shop/pods/demo-1-0"]);
-    // What comes next is a claim of the same name, and not a second deletion.
+    // The next step recreates the claim instead of deleting it again.
     one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     assert!(api.get(CLAIM).unwrap()["metadata"].get("annotations").is_none());
     assert!(!api.writes().iter().any(|write| write.starts_with("DELETE")));
@@ -362,7 +362,7 @@ async fn a_volume_that_goes_is_written_down_then_deleted_with_its_pod_and_made_a
     assert_eq!(condition(&cluster, "Ready").0, "False");
 }
 
-/// What the API server is told to show to whoever makes this edit.
+/// Returns the admission warnings for an edit.
 async fn warnings(
     api: &FakeApi,
     ctx: &crate::context::Context,
@@ -389,7 +389,7 @@ async fn warnings(
 }
 
 #[tokio::test]
-async fn an_edit_is_foretold_as_far_as_anybody_knows() {
+async fn previews_edit_with_available_information() {
     let (api, ctx) = three_brokers(None).await;
     let config = warnings(&api, &ctx, "/spec/config/num.partitions", json!("2")).await;
     let restart =

@@ -1,4 +1,5 @@
-//! Runs the controller of Topics. It has a cache and watches of its own, as thousands of objects may come at once.
+//! The Topic controller, which has a dedicated cache and watches to handle bursts of thousands of
+//! objects.
 
 use std::sync::Arc;
 
@@ -14,7 +15,7 @@ use crate::context::Context;
 use crate::guarded::Guarded;
 use crate::topic::Triggers;
 
-/// Topics that are reconciled at once: their passes mostly wait.
+/// Maximum concurrent reconciles, which are mostly I/O-bound.
 const CONCURRENCY: u16 = 64;
 
 /// [`super::run`] for Topics.

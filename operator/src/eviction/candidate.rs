@@ -1,4 +1,4 @@
-//! What is there about a pod that is to be evicted. Pure.
+//! The state of a pod proposed for eviction. No I/O.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
@@ -10,7 +10,8 @@ use crate::cluster;
 use crate::labels::{BROKER_ID, EVICTING};
 use crate::workload::{is_on_delete, running_since};
 
-/// How long a granted eviction counts as under way. The pod is then being deleted, or the budget said no after us.
+/// How long a granted eviction counts as in progress. By then the pod is terminating or the
+/// PodDisruptionBudget denied it.
 const GRANT: SignedDuration = SignedDuration::from_secs(30);
 
 /// A broker's pod.
@@ -18,11 +19,11 @@ const GRANT: SignedDuration = SignedDuration::from_secs(30);
 pub(crate) struct Candidate {
     pub(crate) cluster: String,
     pub(crate) id: i32,
-    /// Whether there is anything to disturb: its container runs, and it has not been told to stop yet.
+    /// Whether the container is running and not terminating.
     pub(crate) runs: bool,
 }
 
-/// The broker that a pod is, if it is one.
+/// Returns the candidate for a broker pod, or `None` for other pods.
 pub(crate) fn candidate(pod: &Pod) -> Option<Candidate> {
     let labels = pod.labels();
     Some(Candidate {
@@ -38,8 +39,8 @@ pub(crate) fn going(pod: &Pod, now: Timestamp) -> bool {
     granted.is_some_and(|at| now.duration_since(at) < GRANT)
 }
 
-/// Why this broker must wait for another one of its cluster that is being changed, whatever the brokers say: they
-/// see it only when it has stopped.
+/// Describes an ongoing disruption of another broker, which the cluster cannot see until that
+/// broker stops.
 pub(crate) fn motion(
     candidate: &Candidate,
     sets: &[StatefulSet],
@@ -60,7 +61,7 @@ fn candidate_id(pod: &Pod) -> Option<i32> {
     pod.labels().get(BROKER_ID)?.parse().ok()
 }
 
-/// Whether a set's pod is on its way from one template to another.
+/// Returns whether a StatefulSet's pod is being updated.
 fn rolls(set: &StatefulSet) -> bool {
     set.status.as_ref().is_some_and(|status| {
         status.observed_generation != set.metadata.generation

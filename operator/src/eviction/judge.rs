@@ -1,4 +1,4 @@
-//! Asks, tells and writes what [`super::plan`] wants, for one eviction.
+//! Executes the steps of [`super::plan`] for one eviction.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,12 +20,12 @@ use crate::metrics::Metrics;
 use crate::safety::{Answer, Brokers, Order, Question, SafetyFailure};
 use crate::webhook::Request;
 
-/// Longest time for a ruling; the API server waits for ten seconds.
+/// Decision timeout. The API server waits ten seconds.
 const RULING: Duration = Duration::from_secs(8);
-/// Most steps of a ruling; the plan needs four.
+/// Maximum steps per decision. The plan needs four.
 const MAX_STEPS: usize = 8;
 
-/// What a ruling needs.
+/// The eviction handler's dependencies.
 pub(crate) struct Judge {
     pub(crate) client: Client,
     pub(crate) http: reqwest::Client,
@@ -34,7 +34,7 @@ pub(crate) struct Judge {
 }
 
 impl Judge {
-    /// The answer to a question about an eviction.
+    /// Handles an eviction admission request.
     pub(crate) async fn answer(&self, request: &Request) -> Value {
         let Some(eviction) = review::eviction(request) else { return request.allow(&[]) };
         let ruling = self.rule(&eviction).await;
@@ -50,7 +50,7 @@ impl Judge {
         review::answer(request, &ruling)
     }
 
-    /// Whether a pod may be evicted. Whatever goes wrong is a no.
+    /// Decides whether a pod may be evicted. Any error denies it.
     async fn rule(&self, eviction: &Eviction) -> Ruling {
         match tokio::time::timeout(RULING, self.consider(eviction)).await {
             Ok(Ok(ruling)) => ruling,
@@ -115,7 +115,7 @@ impl Judge {
         Ok(Ruling::Refuse("planning the eviction did not converge".to_owned()))
     }
 
-    /// The claim of a pod that somebody has deleted, and that Kubernetes keeps for as long as the pod is there.
+    /// Returns the pod's claim if it is terminating and held only by the pod.
     async fn deleted_volume(
         &self,
         namespace: &str,

@@ -1,51 +1,50 @@
-//! May this broker be evicted? Pure: what is there and what the brokers answer go in, one step comes out.
+//! Decides whether a broker may be evicted. A pure function from known state to the next step.
 
 use super::candidate::Candidate;
 use crate::safety::{RestartAnswer, SafetyFailure};
 
-/// The answer to whoever evicts.
+/// An eviction decision.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Ruling {
     Allow,
-    /// Not now; the text says why and what it waits for.
+    /// Denied for now, with the reason.
     Refuse(String),
 }
 
-/// What is known so far.
+/// The facts gathered so far.
 #[derive(Debug)]
 pub(crate) struct Known {
     pub(crate) candidate: Candidate,
     /// Whether there is a Cluster of that name which is not being deleted.
     pub(crate) managed: bool,
     pub(crate) dry_run: bool,
-    /// The claim of its volume, if that was deleted and goes when the pod stops.
+    /// The pod's terminating claim, which would be deleted when the pod stops.
     pub(crate) deleted_volume: Option<String>,
     /// Another broker that is being changed.
     pub(crate) motion: Option<String>,
-    /// Whether the brokers say that it may stop.
+    /// The result of the safety check.
     pub(crate) restart: Option<Result<RestartAnswer, SafetyFailure>>,
-    /// Whether its leaders have been told to move off.
+    /// The result of requesting a leadership transfer.
     pub(crate) drained: Option<Result<(), SafetyFailure>>,
-    /// Whether the grant is written down, and `motion` was looked at since.
+    /// Whether the grant is recorded and `motion` has been rechecked.
     pub(crate) granted: bool,
 }
 
-/// What comes next.
+/// The next step of a decision.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
-    /// Ask whether it may stop.
+    /// Run the safety check.
     Ask,
-    /// Move its leaders off.
+    /// Move partition leadership off the broker.
     Drain,
-    /// Write the grant down, then look again for other brokers that are being changed.
+    /// Record the grant, then recheck for other disruptions.
     Grant,
     Rule(Ruling),
 }
 
-/// The next step.
 pub(crate) fn next(known: &Known) -> Step {
     if let (true, Some(claim)) = (known.managed, &known.deleted_volume) {
-        // Also of a pod that does not run.
+        // This applies even if the pod is not running.
         let text = format!(
             "PersistentVolumeClaim {claim} was deleted, and all records on it would be lost with \
              the pod; see the Cluster's conditions"
@@ -69,7 +68,7 @@ pub(crate) fn next(known: &Known) -> Step {
             );
         }
     };
-    // Leaders move off also while it may not go yet, so that it costs nothing when it may.
+    // Move leadership even if the eviction is denied, so that a later one is cheap.
     if !known.dry_run && known.drained.is_none() {
         return Step::Drain;
     }
@@ -132,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_goes_after_asking_draining_and_granting() {
+    fn allows_after_check_drain_and_grant() {
         let mut known = known();
         assert_eq!(next(&known), Step::Ask);
         known.restart = safe();
@@ -144,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn no_answer_is_a_no() {
+    fn denies_without_response() {
         let restart = Some(Err(SafetyFailure::Unknown("no broker is there".into())));
         assert!(refusal(&Known { restart, ..known() }).contains("no broker is there"));
         let drained = Some(Err(SafetyFailure::Unknown("gone".into())));
@@ -171,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_roll_that_began_meanwhile_takes_the_grant_back() {
+    fn concurrent_roll_revokes_grant() {
         let motion = Some("pod demo-0-0 is being replaced".to_owned());
         let known =
             Known { restart: safe(), drained: Some(Ok(())), granted: true, motion, ..known() };
@@ -179,18 +178,18 @@ mod tests {
     }
 
     #[test]
-    fn a_volume_that_somebody_deleted_is_not_finished_off() {
+    fn denies_pod_holding_deleted_claim() {
         for runs in [true, false] {
             let mut known = Known { deleted_volume: Some("data-demo-1".into()), ..known() };
             known.candidate.runs = runs;
             assert!(refusal(&known).contains("PersistentVolumeClaim data-demo-1 was deleted"));
-            // What belongs to no Cluster is nobody's.
+            // Unmanaged pods are not protected.
             assert_eq!(next(&Known { managed: false, ..known }), Step::Rule(Ruling::Allow));
         }
     }
 
     #[test]
-    fn what_does_not_run_or_belongs_to_nobody_may_go() {
+    fn allows_stopped_or_unmanaged_pod() {
         let mut still = known();
         still.candidate.runs = false;
         assert_eq!(next(&still), Step::Rule(Ruling::Allow));

@@ -1,34 +1,34 @@
-//! What is read from the API server's question about an eviction, and how the answer is put.
+//! Parses eviction admission requests and builds responses.
 
 use serde_json::Value;
 
 use super::plan::Ruling;
 use crate::webhook::Request;
 
-/// Answers of this code and reason are tried again by whoever evicts, as those of a budget are.
+/// Eviction clients retry this status, as for a PodDisruptionBudget.
 const TOO_MANY_REQUESTS: (u16, &str) = (429, "TooManyRequests");
 
-/// A pod that somebody wants to evict.
+/// An eviction request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Eviction {
     pub(crate) namespace: String,
     pub(crate) pod: String,
-    /// Whether it is only asked about, and nothing may change.
+    /// Whether side effects are forbidden.
     pub(crate) dry_run: bool,
 }
 
-/// The eviction; `None` for anything else, which is none of our business.
+/// Parses an eviction. Returns `None` for other requests.
 pub(crate) fn eviction(request: &Request) -> Option<Eviction> {
     if !request.is_about("", "pods", "eviction") || request.name.is_empty() {
         return None;
     }
-    // A client may say it in either place: `kubectl drain --dry-run=server` does in the Eviction.
+    // A dry run can be set in either place. `kubectl drain --dry-run=server` sets it in the
+    // Eviction.
     let options = request.object.pointer("/deleteOptions/dryRun").and_then(Value::as_array);
     let dry_run = request.dry_run || options.is_some_and(|all| !all.is_empty());
     Some(Eviction { namespace: request.namespace.clone(), pod: request.name.clone(), dry_run })
 }
 
-/// The answer.
 pub(crate) fn answer(request: &Request, ruling: &Ruling) -> Value {
     match ruling {
         Ruling::Allow => request.allow(&[]),
@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn an_eviction_is_read_and_a_dry_run_seen_wherever_it_is_said() {
+    fn parses_eviction_and_dry_run_in_either_place() {
         let plain = eviction(&review(&[])).unwrap();
         assert_eq!(
             (plain.pod.as_str(), plain.namespace.as_str(), plain.dry_run),
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn anything_else_is_none_of_our_business() {
+    fn ignores_other_requests() {
         for (pointer, value) in [
             ("/request/subResource", json!("exec")),
             ("/request/resource/resource", json!("nodes")),
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_is_one_that_drain_tries_again() {
+    fn denial_is_retriable_by_drain() {
         let refused = answer(&review(&[]), &Ruling::Refuse("not yet".into()));
         assert_eq!(refused["response"]["uid"], "u");
         assert_eq!(refused["response"]["status"]["code"], 429);

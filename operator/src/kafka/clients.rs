@@ -1,4 +1,4 @@
-//! The operator's clients, one for each cluster, logged in where that is needed.
+//! The operator's per-cluster clients, authenticated where required.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -12,13 +12,12 @@ use crate::api::ApiFailure;
 use crate::cluster;
 use crate::pki::authority::Authority;
 
-/// Longest time for one order, retries included, in milliseconds.
+/// Timeout for one operation, including retries.
 const RETRY_TIMEOUT_MS: u32 = 5_000;
-/// Longest wait for one answer, in milliseconds.
 const REQUEST_TIMEOUT_MS: u32 = 5_000;
-/// From this number of clusters on, those that have not been used lately are thrown away.
+/// Cache size at which idle clients are evicted.
 const MAX_CLUSTERS: usize = 256;
-/// How long [`KafkaClients::prepare`] relies on what was read. The Cluster's own controller brings each change at once.
+/// Cache lifetime for [`KafkaClients::prepare`]. The Cluster controller pushes changes immediately.
 const MAX_AGE: Duration = Duration::from_secs(60);
 
 /// One client for each cluster, by the address of its internal listener.
@@ -37,7 +36,7 @@ impl Default for KafkaClients {
 #[derive(Debug, Default)]
 struct Entry {
     login: Option<Login>,
-    /// Whether all brokers take TLS, and will go on doing so.
+    /// Whether all brokers accept TLS and will continue to.
     is_tls: bool,
     client: Option<Client>,
     read_at: Option<Instant>,
@@ -54,7 +53,8 @@ impl KafkaClients {
         Self { entries: Mutex::default(), retry_timeout_ms }
     }
 
-    /// Finds out how a cluster is logged in to, unless that was done lately. Gives the address that all other methods take.
+    /// Loads a cluster's credentials unless they are cached. Returns the address that the other
+    /// methods take.
     pub(crate) async fn prepare(
         &self,
         client: &kube::Client,
@@ -65,7 +65,7 @@ impl KafkaClients {
         let is_fresh = || self.lock().get(&address).is_some_and(Entry::is_fresh);
         if !is_fresh() {
             let (authority, is_tls) = cluster::credentials(client, namespace, name).await?;
-            // The Cluster's controller may have brought something newer meanwhile.
+            // The Cluster controller may have pushed newer credentials meanwhile.
             if !is_fresh() {
                 self.log_in(&address, authority.as_ref(), is_tls);
             }
@@ -73,7 +73,7 @@ impl KafkaClients {
         Ok(address)
     }
 
-    /// Uses this authority for a cluster from now on; with `is_tls` also for its brokers.
+    /// Sets a cluster's CA. With `is_tls`, broker connections use it too.
     pub(crate) fn log_in(&self, address: &str, authority: Option<&Authority>, is_tls: bool) {
         let now = Timestamp::now();
         let mut entries = self.lock();
@@ -96,7 +96,8 @@ impl KafkaClients {
         entry.read_at = Some(Instant::now());
     }
 
-    /// The admin client of a cluster for which [`Self::prepare`] was called, as [`crate::references::ClusterFound`] does.
+    /// Returns a cluster's admin client. Requires [`Self::prepare`], which
+    /// [`crate::references::ClusterFound`] calls.
     pub(crate) fn admin(&self, address: &str) -> Admin {
         let mut entries = self.lock();
         let Entry { login, is_tls, client, .. } = entry(&mut entries, address);
@@ -117,13 +118,13 @@ impl KafkaClients {
         Some(self.lock().get(address)?.login.as_ref()?.https.clone())
     }
 
-    /// [`Self::https`], if the brokers' admin ports are to be asked over TLS.
+    /// Returns [`Self::https`] if the brokers' admin ports use TLS.
     pub(crate) fn brokers_https(&self, address: &str) -> Option<reqwest::Client> {
         let is_tls = self.lock().get(address)?.is_tls;
         self.https(address).filter(|_| is_tls)
     }
 
-    /// Has a cluster reached by this client.
+    /// Sets the client for a cluster.
     #[cfg(test)]
     pub(crate) fn put(&self, address: &str, client: Client) {
         let entry =
@@ -131,7 +132,7 @@ impl KafkaClients {
         self.lock().insert(address.to_owned(), entry);
     }
 
-    /// Throws a cluster's client away.
+    /// Drops a cluster's client.
     pub(crate) fn forget(&self, address: &str) {
         self.lock().remove(address);
     }

@@ -1,4 +1,4 @@
-//! How the operator proves who it is to one cluster: by a certificate that it makes itself and keeps in memory.
+//! The operator's in-memory client certificate for one cluster.
 
 use client::ClientSecurity;
 use k8s_openapi::jiff::Timestamp;
@@ -10,7 +10,7 @@ use crate::pki::authority::{Authority, IssueError, Issued, Subject};
 /// The name of the operator's principal. No User can have it.
 pub(crate) const OPERATOR_NAME: &str = "vltava:operator";
 
-/// The operator cannot log in.
+/// An error creating the operator's credentials.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum LoginError {
     #[error(transparent)]

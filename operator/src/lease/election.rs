@@ -1,8 +1,8 @@
-//! Whether an operator may take the lease. Pure.
+//! Leader election logic. No I/O.
 //!
-//! The lease says when its holder last renewed it, by the holder's clock. Clocks of two machines differ, so that nobody reads it: a holder
-//! counts as silent once the lease has stayed the same for as long as it lasts, by the clock of the one who looks. So does client-go's
-//! `leaderelection`.
+//! The holder's renew time is not trusted, because clocks differ. As in client-go's
+//! `leaderelection`, a lease expires after staying unchanged for its duration on the observer's
+//! clock.
 
 use std::time::{Duration, Instant};
 
@@ -10,23 +10,23 @@ use k8s_openapi::api::coordination::v1::LeaseSpec;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use k8s_openapi::jiff::Timestamp;
 
-/// How long a lease lasts after its holder fell silent.
+/// Lease duration.
 const LASTS: Duration = Duration::from_secs(15);
 
-/// One operator that wants to lead.
+/// One candidate's election state.
 #[derive(Debug)]
 pub(super) struct Election {
     identity: String,
-    /// Another operator's lease, and since when it has been the same.
+    /// Another operator's lease and when it last changed.
     seen: Option<(LeaseSpec, Instant)>,
 }
 
-/// What a look at the lease comes to.
+/// The action to take after reading the lease.
 #[derive(Debug, PartialEq)]
 pub(super) enum Step {
-    /// Write this: it is this operator's then.
+    /// Write this spec to acquire or renew the lease.
     Hold(Box<LeaseSpec>),
-    /// It is another one's.
+    /// Another operator holds the lease.
     Wait,
 }
 
@@ -35,7 +35,7 @@ impl Election {
         Self { identity: identity.to_owned(), seen: None }
     }
 
-    /// Looks at the lease as it is now; `wall` is what people and older releases read in it.
+    /// Evaluates the current lease. `wall` is recorded only for users and older releases.
     pub(super) fn look(&mut self, lease: &LeaseSpec, now: Instant, wall: Timestamp) -> Step {
         let is_own = self.holds(lease);
         let is_held = lease.holder_identity.as_ref().is_some_and(|holder| !holder.is_empty());
@@ -54,7 +54,8 @@ impl Election {
         }))
     }
 
-    /// The API server did not answer. The holder could not renew the lease either, perhaps, and gets the whole time again.
+    /// Restarts the expiry timer after an API failure, since the holder may have been unable to
+    /// renew too.
     pub(super) fn nobody_answered(&mut self) {
         self.seen = None;
     }
@@ -63,7 +64,7 @@ impl Election {
         lease.holder_identity.as_ref() == Some(&self.identity)
     }
 
-    /// What is left in a lease that its holder gives back.
+    /// Returns the spec of a released lease.
     pub(super) fn released(lease: &LeaseSpec) -> LeaseSpec {
         LeaseSpec { lease_transitions: lease.lease_transitions, ..LeaseSpec::default() }
     }
@@ -83,7 +84,7 @@ impl Election {
 mod tests {
     use super::*;
 
-    /// As another operator wrote it, by its clock.
+    /// Returns another operator's lease, with its timestamp.
     fn lease(renewed: &str) -> LeaseSpec {
         LeaseSpec {
             holder_identity: Some("other".to_owned()),
@@ -103,17 +104,17 @@ mod tests {
     }
 
     #[test]
-    fn a_lease_that_is_renewed_is_not_taken_however_wrong_the_clocks_are() {
+    fn renewed_lease_is_not_taken_despite_clock_skew() {
         let (mut election, begun) = (Election::new("me"), Instant::now());
         for second in 0..60 {
-            // By the clock of this operator each of them ended an hour ago.
+            // By the local clock, each of these expired an hour ago.
             let lease = lease(&format!("2026-01-01T11:00:{:02}Z", second / 10 * 10));
             assert!(!is_taken(&mut election, &lease, begun + Duration::from_secs(second)));
         }
     }
 
     #[test]
-    fn a_lease_that_stays_the_same_is_taken_also_if_it_seems_to_last() {
+    fn unchanged_lease_is_taken_despite_future_timestamp() {
         let (mut election, begun) = (Election::new("me"), Instant::now());
         let ahead = lease("2026-01-01T13:00:00Z");
         assert!(!is_taken(&mut election, &ahead, begun));
@@ -122,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn a_holder_that_could_not_renew_the_lease_gets_the_time_for_it() {
+    fn api_failure_restarts_expiry_timer() {
         let (mut election, begun) = (Election::new("me"), Instant::now());
         let lease = lease("2026-01-01T11:59:00Z");
         assert!(!is_taken(&mut election, &lease, begun));
@@ -132,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lease_that_was_given_back_is_free() {
+    fn released_lease_is_free() {
         let mut election = Election::new("me");
         let free = Election::released(&lease("2026-01-01T11:59:59Z"));
         assert!(is_taken(&mut election, &free, Instant::now()));

@@ -1,6 +1,6 @@
-//! One operator leads: the one that holds the lease. An operator that loses it exits, because a reconcile that is
-//! under way cannot be called back. One that does not reach the API server keeps it until another one has taken it:
-//! nobody acts without having looked ([`crate::tenure`]).
+//! Leader election. An operator that loses the lease exits, since running reconciles cannot be
+//! recalled. One that cannot reach the API server stays leader until another takes over, which is
+//! safe because [`crate::tenure`] checks before acting.
 
 mod election;
 
@@ -17,23 +17,23 @@ use tokio_util::sync::CancellationToken;
 use self::election::{Election, Step};
 use crate::config::{LEASE_NAME, OperatorConfig};
 
-/// How often the holder renews the lease, and the others look at it.
+/// Interval for renewing or polling the lease.
 const PERIOD: Duration = Duration::from_secs(2);
-/// How often somebody else may be faster in one look.
+/// Maximum attempts after write conflicts.
 const MAX_TRIES: usize = 3;
 
-/// Leading is not possible, or not any more.
+/// A failure to acquire or keep leadership.
 #[derive(Debug, thiserror::Error)]
 pub enum LeaseError {
-    /// The lease could not be made or read.
+    /// The lease could not be created or read.
     #[error("failed to use the lease {LEASE_NAME}")]
     Lease(#[source] Box<kube::Error>),
-    /// Another operator took it.
+    /// Another operator acquired the lease.
     #[error("lost the lease {LEASE_NAME} to another operator")]
     Lost,
 }
 
-/// The wish to lead, and whether it is fulfilled.
+/// A handle to this operator's leader election.
 #[derive(Debug)]
 pub(crate) struct Leadership {
     state: watch::Receiver<bool>,
@@ -41,7 +41,7 @@ pub(crate) struct Leadership {
 }
 
 impl Leadership {
-    /// Begins to try for the lease.
+    /// Starts competing for the lease.
     pub(crate) async fn start(client: Client, config: &OperatorConfig) -> Result<Self, LeaseError> {
         let mut candidate = Candidate {
             leases: Api::namespaced(client, &config.own_namespace),
@@ -65,13 +65,13 @@ impl Leadership {
         }
     }
 
-    /// Returns when this operator does not lead any more.
+    /// Completes when leadership is lost.
     pub(crate) async fn lost(&mut self) -> LeaseError {
         let _ = self.state.wait_for(|leads| !*leads).await;
         LeaseError::Lost
     }
 
-    /// Gives the lease back, so that the next operator need not wait for its end.
+    /// Releases the lease, so that a successor need not wait for it to expire.
     pub(crate) async fn release(self) {
         drop(self.state);
         if let Err(error) = self.task.await {
@@ -88,7 +88,7 @@ struct Candidate {
 }
 
 impl Candidate {
-    /// Looks at the lease again and again, until nobody wants to know any more.
+    /// Polls the lease until all receivers are dropped.
     async fn run(mut self, leads: watch::Sender<bool>) {
         loop {
             tokio::select! {
@@ -108,7 +108,7 @@ impl Candidate {
         }
     }
 
-    /// Takes or renews the lease if that is possible. Without an answer all stays as it is.
+    /// Acquires or renews the lease if possible. An API failure leaves the state unchanged.
     async fn look(&mut self) -> Result<(), kube::Error> {
         for _ in 0..MAX_TRIES {
             let found = self.leases.get_opt(LEASE_NAME).await?;
@@ -126,11 +126,11 @@ impl Candidate {
         Ok(())
     }
 
-    /// Writes the lease, unless somebody else was faster; gives whether it is written.
+    /// Writes the lease. Returns `false` on a conflict.
     async fn write(&self, found: Option<Lease>, spec: LeaseSpec) -> Result<bool, kube::Error> {
         let params = PostParams::default();
         let written = match found {
-            // The version that was read makes the API server refuse if somebody has written it since.
+            // The resource version guards against concurrent writes.
             Some(lease) => {
                 let lease = Lease { spec: Some(spec), ..lease };
                 self.leases.replace(LEASE_NAME, &params, &lease).await
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_free_lease_is_taken_and_given_back() {
+    async fn acquires_and_releases_free_lease() {
         let (api, ctx) = FakeApi::start().await;
         for _ in 0..2 {
             let mut leadership = start(&ctx).await;
@@ -189,7 +189,7 @@ mod tests {
         }
     }
 
-    /// By the clock of this operator the lease of the one that leads ended long ago.
+    /// By the local clock, the leader's lease expired long ago.
     #[tokio::test]
     async fn a_lease_that_seems_to_have_ended_is_left_to_its_holder() {
         let (api, ctx) = FakeApi::start().await;

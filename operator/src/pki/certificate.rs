@@ -1,4 +1,4 @@
-//! A certificate, its key and who is to trust it; when it is time for another one. No I/O.
+//! The webhook's certificate, key and CA bundle, and their renewal. No I/O.
 
 use k8s_openapi::jiff::tz::TimeZone;
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
@@ -7,17 +7,16 @@ use rcgen::{
     Issuer, KeyPair, KeyUsagePurpose, date_time_ymd,
 };
 
-/// How long a certificate lasts.
 const LIFETIME: SignedDuration = SignedDuration::from_hours(365 * 24);
-/// How long before its end another one is made.
+/// Time before expiry at which the certificate is renewed.
 const RENEW_BEFORE: SignedDuration = SignedDuration::from_hours(60 * 24);
-/// A clock that is behind must trust it too.
+/// Backdating that allows for clock skew.
 const SLACK: SignedDuration = SignedDuration::from_hours(24);
-/// CAs in a bundle: this one and the one before.
+/// A bundle holds the current and previous CA.
 const MAX_AUTHORITIES: usize = 2;
 const END: &str = "-----END CERTIFICATE-----\n";
 
-/// A certificate could not be made.
+/// A failure to generate a certificate.
 #[derive(Debug, thiserror::Error)]
 #[error("failed to create a certificate for {host}")]
 pub(crate) struct CertificateError {
@@ -26,10 +25,10 @@ pub(crate) struct CertificateError {
     source: rcgen::Error,
 }
 
-/// All that is needed to serve, in PEM.
+/// The PEM material for serving TLS.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Material {
-    /// Who is to be trusted: the CA of the certificate, then that of the one before.
+    /// The CA bundle: current, then previous.
     pub(crate) authorities: String,
     pub(crate) certificate: String,
     pub(crate) key: String,
@@ -37,7 +36,7 @@ pub(crate) struct Material {
 }
 
 impl Material {
-    /// Makes a certificate for a host. Those who served with `before` stay trusted.
+    /// Generates a certificate for a host. The CA of `before` stays trusted.
     pub(crate) fn make(
         host: &str,
         before: Option<&Self>,
@@ -50,13 +49,13 @@ impl Material {
         Ok(Self { authorities: authority + &old, certificate, key, not_after })
     }
 
-    /// Whether it is time for another one.
+    /// Returns whether renewal is due.
     pub(crate) fn is_due(&self, now: Timestamp) -> bool {
         self.not_after.duration_since(now) < RENEW_BEFORE
     }
 }
 
-/// As many as are kept of an older bundle.
+/// Returns the CAs to keep from an older bundle.
 fn first_authorities(bundle: &str) -> String {
     bundle.split_inclusive(END).take(MAX_AUTHORITIES - 1).collect()
 }
@@ -115,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_is_renewed_before_its_end() {
+    fn renews_before_expiry() {
         let made = Material::make(HOST, None, at("2026-01-01T00:00:00Z")).unwrap();
         assert_eq!(made.not_after, at("2027-01-01T00:00:00Z"));
         assert!(!made.is_due(at("2026-10-01T00:00:00Z")));
@@ -124,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn the_one_before_stays_trusted_and_older_ones_do_not() {
+    fn trusts_only_current_and_previous_ca() {
         let now = at("2026-01-01T00:00:00Z");
         let first = Material::make(HOST, None, now).unwrap();
         let second = Material::make(HOST, Some(&first), now).unwrap();

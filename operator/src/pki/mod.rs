@@ -1,12 +1,10 @@
-//! TLS for what the API server calls: a certificate of the operator's own making, in a Secret that all operators of
-//! one installation share.
+//! The webhook's self-issued TLS certificate, in a Secret shared by an installation's replicas.
 //!
-//! Each certificate has a CA of its own, whose key is thrown away once it has signed: there is no key that could
-//! sign another one. The Secret holds the CAs of this certificate and of the one before, so that operators that
-//! have not read the new one yet are trusted still. The leader makes and renews it ([`secret`]); every operator
-//! serves with it ([`serving`]).
+//! Each certificate has a single-use CA whose key is discarded after signing. The Secret also keeps
+//! the previous CA, so replicas that have not reloaded remain trusted. The leader creates and
+//! renews it ([`secret`]), and every replica serves it ([`serving`]).
 //!
-//! The certificates of clusters are another matter: see [`authority`].
+//! See [`authority`] for cluster certificates.
 
 pub(crate) mod authority;
 mod certificate;

@@ -1,4 +1,4 @@
-//! Where the certificate is kept. The chart makes the Secret, empty, so that the operator needs rights to this one only.
+//! Stores the certificate. The chart creates the empty Secret, so that access can be limited to it.
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
@@ -13,7 +13,7 @@ use crate::api::ApiFailure;
 const AUTHORITIES: &str = "ca.crt";
 const CERTIFICATE: &str = "tls.crt";
 const KEY: &str = "tls.key";
-/// When the certificate ends, so that nobody needs to read it to know.
+/// Records the expiry time, to avoid parsing the certificate.
 const NOT_AFTER: &str = "vltava.dev/not-after";
 
 /// Reads the certificate, if there is one.
@@ -28,7 +28,7 @@ pub(crate) async fn read(
     Ok(found.as_ref().and_then(of_secret))
 }
 
-/// `None` if anything is missing or does not read: then another one is to be made.
+/// Returns `None` if anything is missing or invalid, which triggers regeneration.
 fn of_secret(secret: &Secret) -> Option<Material> {
     let text = |key: &str| {
         let ByteString(bytes) = secret.data.as_ref()?.get(key)?;
@@ -43,7 +43,7 @@ fn of_secret(secret: &Secret) -> Option<Material> {
     })
 }
 
-/// Writes the certificate down. Only the leader does.
+/// Stores the certificate. Leader only.
 pub(crate) async fn write(
     client: &Client,
     namespace: &str,
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_empty_secret_and_half_a_one_hold_no_certificate() {
+    fn empty_or_partial_secret_has_no_certificate() {
         let full = json!({
             "metadata": {"name": "s", "annotations": {NOT_AFTER: "2026-01-01T00:00:00Z"}},
             "data": {AUTHORITIES: "YQ==", CERTIFICATE: "Yg==", KEY: "Yw=="}});

@@ -1,4 +1,4 @@
-//! Speaks TLS with whatever certificate there is now.
+//! Serves TLS with a reloadable certificate.
 
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -13,23 +13,23 @@ use tokio_rustls::server::TlsStream;
 
 use super::Material;
 
-/// A certificate cannot be served with.
+/// An unusable certificate.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ServingError {
-    /// The PEM does not read.
+    /// The PEM is invalid.
     #[error("failed to read the certificate or its key")]
     Pem(#[from] rustls::pki_types::pem::Error),
-    /// They do not fit together.
+    /// The certificate and key do not match.
     #[error("failed to serve with the certificate")]
     Tls(#[from] rustls::Error),
 }
 
-/// What is served with, shared by the port and whoever renews it.
+/// The current certificate, shared by the listener and the renewal task.
 #[derive(Clone, Default)]
 pub(crate) struct Serving(Arc<Mutex<Option<(Material, TlsAcceptor)>>>);
 
 impl Serving {
-    /// Serves with this from the next connection on; the same again changes nothing.
+    /// Uses `material` for new connections. Does nothing if it is unchanged.
     pub(crate) fn set(&self, material: Material) -> Result<(), ServingError> {
         if self.lock().as_ref().is_some_and(|(now, _)| *now == material) {
             return Ok(());
@@ -51,7 +51,7 @@ impl Serving {
         self.lock().is_some()
     }
 
-    /// Makes a connection speak TLS. It fails while there is no certificate.
+    /// Performs the TLS handshake. Fails if no certificate is set.
     pub(crate) async fn handshake(self, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
         match self.acceptor() {
             Some(acceptor) => acceptor.accept(stream).await,

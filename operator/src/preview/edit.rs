@@ -1,4 +1,4 @@
-//! What is read from the API server's question about an edit. Pure.
+//! Parses edit admission requests. No I/O.
 
 use std::collections::BTreeSet;
 
@@ -10,13 +10,13 @@ use crate::webhook::Request;
 /// An edit of a Cluster.
 #[derive(Debug)]
 pub(super) struct Edit {
-    /// As it would be.
+    /// The object after the edit.
     pub(super) object: Cluster,
     /// Paths of the fields that differ, as `spec.config.num.io.threads`, sorted.
     pub(super) fields: Vec<String>,
 }
 
-/// The edit; `None` for anything else, and for an object that the definition will refuse anyway.
+/// Parses an edit. Returns `None` for other requests and for objects that the CRD will reject.
 pub(super) fn edit(request: &Request) -> Option<Edit> {
     if request.operation != "UPDATE" || !request.is_about("vltava.dev", "clusters", "") {
         return None;
@@ -27,8 +27,7 @@ pub(super) fn edit(request: &Request) -> Option<Edit> {
     Some(Edit { object, fields })
 }
 
-/// Adds the paths of the leaves in which two values differ. It goes as deep as the object, whose depth the API server
-/// limits.
+/// Collects the paths of differing leaves. The API server's depth limit bounds the recursion.
 fn differences(path: &str, one: &Value, other: &Value, found: &mut Vec<String>) {
     if one == other {
         return;
@@ -72,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_edit_or_cannot_be_read_is_none() {
+    fn ignores_non_edits_and_invalid_objects() {
         let spec = json!({});
         assert!(edit(&request("CREATE", &spec, &spec)).is_none());
         let odd = json!({"brokers": "three"});

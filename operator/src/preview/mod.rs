@@ -1,9 +1,8 @@
-//! What an edit would do, said while it is applied, or instead: `kubectl apply --dry-run=server`, and `vltava plan
-//! --kubernetes`, which does the same for a folder.
+//! Previews edits on apply, `kubectl apply --dry-run=server` and `vltava plan --kubernetes`.
 //!
-//! The API server asks about an edit of a Cluster's spec ([`crate::webhook`]); [`edit`] reads it, and the Cluster's own
-//! [`crate::cluster::foresee`] foresees. The answer is always yes: what is said are warnings, and a question that nobody
-//! answers in time (`failurePolicy: Ignore`) holds nothing up.
+//! The API server sends Cluster spec edits to [`crate::webhook`]. [`edit`] parses them, and
+//! [`crate::cluster::foresee`] computes the warnings. Edits are always allowed, even on a timeout
+//! (`failurePolicy: Ignore`).
 
 mod edit;
 
@@ -14,17 +13,17 @@ use crate::cluster;
 use crate::kafka::KafkaClients;
 use crate::webhook::Request;
 
-/// What a forecast needs.
+/// The preview handler's dependencies.
 pub(crate) struct Previewer {
     pub(crate) client: Client,
     pub(crate) http: reqwest::Client,
     pub(crate) kafka: KafkaClients,
-    /// Image of brokers whose Cluster names none.
+    /// The default broker image.
     pub(crate) default_image: String,
 }
 
 impl Previewer {
-    /// The answer to a question about an edit.
+    /// Handles an edit admission request.
     pub(crate) async fn answer(&self, request: &Request) -> Value {
         let Some(edit) = edit::edit(request) else { return request.allow(&[]) };
         let with = (&self.client, &self.http, &self.kafka);

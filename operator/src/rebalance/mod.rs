@@ -1,9 +1,10 @@
-//! `Rebalance`: moves that even brokers out, proposed, approved by a person, made, and stopped on a change of mind.
+//! The `Rebalance` controller, which proposes moves, executes them once approved, and stops if
+//! approval is withdrawn.
 //!
-//! The moves are the active controller's ([`crate::safety`]): it plans them, some at a time, and what is under way is in
-//! the metadata log. What the operator remembers is `status.phase`, written *before* the first move is asked for: whoever
-//! finds it takes up from there, or stops what was begun. Deleting the object begins no more moves; those that are
-//! under way are completed.
+//! The active controller plans moves in batches and tracks them in the metadata log
+//! ([`crate::safety`]). The operator's state is `status.phase`, written *before* the first move so
+//! that a successor can resume or stop. Deleting the object starts no further moves, but running
+//! ones complete.
 
 mod plan;
 
@@ -25,11 +26,11 @@ use crate::verdict::Verdict;
 
 reconciled!(Rebalance, RebalanceStatus, rebalance);
 
-/// When to plan a proposal anew: partitions grow and move.
+/// Interval for refreshing a proposal, since partitions grow and move.
 const RESYNC: Duration = Duration::from_secs(60);
-/// When to look again at what moves, and to begin the next moves.
+/// Interval for checking progress and starting the next moves.
 const POLL: Duration = Duration::from_secs(2);
-/// When to go on after an intent has been written down.
+/// Requeue delay after recording an intent.
 const SOON: Duration = Duration::from_millis(50);
 
 async fn reconcile(
@@ -41,7 +42,7 @@ async fn reconcile(
     }
     let namespace = object.namespace().unwrap_or_default();
     let name = &object.spec.cluster_ref.name;
-    // As it was last written, not as a cache has it: the phase is what is gone by.
+    // Bypass the cache, since the stored phase is authoritative.
     let fresh = api::get::<Rebalance>(&ctx.client, &namespace, &object.name_any()).await?;
     let status = fresh.and_then(|fresh| fresh.status).unwrap_or_default();
     let found = ClusterFound::get(ctx, &namespace, name).await?;
@@ -77,14 +78,14 @@ async fn reconcile(
     Ok(Outcome::Found { verdict, status, again: Some(again) })
 }
 
-/// What the moves may take of each broker.
+/// Per-broker throttle settings.
 #[derive(Clone, Copy, Debug, Default)]
 struct Limits {
-    /// Bytes a second, one way.
+    /// Bytes per second in each direction.
     bandwidth: Option<u64>,
-    /// Whether that is the Rebalance's own, and so holds as long as it.
+    /// Whether the throttle comes from the Rebalance and ends with it.
     own: bool,
-    /// What was there before another Rebalance of the Cluster set its own.
+    /// The original throttle, as recorded by another Rebalance of the Cluster.
     first: Option<LimitBefore>,
 }
 
@@ -102,7 +103,8 @@ fn limits(object: &Rebalance, cluster: Option<&Cluster>) -> Result<Limits, Verdi
     Ok(Limits { bandwidth, own: false, first: None })
 }
 
-/// What another Rebalance of the same Cluster will put back. What is there now is that one's limit, and must not outlive both.
+/// Returns the throttle that another Rebalance will restore. The current throttle is temporary and
+/// must not outlive both.
 async fn noted_by_another(
     object: &Rebalance,
     ctx: &Context,
@@ -112,7 +114,7 @@ async fn noted_by_another(
     limit_before(ctx, &namespace, cluster, object.metadata.uid.as_deref()).await
 }
 
-/// The limit that a Rebalance of a Cluster will put back, if there is such a one beside that with this UID.
+/// Returns the throttle that any Rebalance of the Cluster will restore, excluding the given UID.
 pub(crate) async fn limit_before(
     ctx: &Context,
     namespace: &str,
@@ -131,14 +133,14 @@ pub(crate) async fn limit_before(
     Ok(noted)
 }
 
-/// Puts back the limit that was there before, if there is one to put back.
+/// Restores the previous throttle, if one was recorded.
 async fn put_back(status: &RebalanceStatus, brokers: &impl Brokers) -> Result<(), SafetyFailure> {
     let Some(before) = status.limit_before else { return Ok(()) };
     let limit = before.bytes_per_second.and_then(|limit| u64::try_from(limit).ok());
     brokers.order(&Order::Limit(limit)).await.map(drop)
 }
 
-/// Does what comes next, and says what came of it.
+/// Executes the next step and returns its outcome.
 async fn carry_out(
     step: &Step,
     status: RebalanceStatus,
@@ -174,7 +176,7 @@ async fn carry_out(
                 Ok(_) => Err(SafetyFailure::mismatched()),
                 Err(failure) => Err(failure),
             };
-            // Before it is written down that all is done: whoever is killed in between does both again.
+            // Restore before recording completion, so that a crash in between repeats both.
             if answer.as_ref().is_ok_and(plan::is_done)
                 && let Err(failure) = put_back(&status, brokers).await
             {
@@ -183,7 +185,7 @@ async fn carry_out(
             plan::moved(status, limits.bandwidth, answer)
         }
         Step::Stop => {
-            // Moves off any broker are all moves.
+            // Stopping the moves off every broker stops all moves.
             let stopped = match brokers.ask(&Question::Registered).await {
                 Ok(Answer::Registered(ids)) => {
                     brokers.order(&Order::StopMoves(ids)).await.map(drop)

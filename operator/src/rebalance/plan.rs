@@ -1,4 +1,4 @@
-//! What a Rebalance does next, and what is written down after it. Pure.
+//! Plans a Rebalance's next step and resulting status. No I/O.
 
 use crds::rebalance::{LimitBefore, Progress, Proposal, ProposedMove, RebalancePhase};
 use crds::{Reason, RebalanceStatus};
@@ -7,36 +7,36 @@ use crate::cluster::bytes;
 use crate::safety::{MovesAnswer, Obstacle, ProposalAnswer, SafetyFailure};
 use crate::verdict::Verdict;
 
-/// Moves that the status lists.
+/// Maximum number of moves listed in the status.
 const MAX_LISTED: usize = 20;
 const ALL_MADE: &str = "all moves are complete";
 
-/// What is there.
+/// The planner's input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Situation {
     pub(crate) approved: bool,
-    /// As it was last written down.
+    /// The last recorded phase.
     pub(crate) phase: RebalancePhase,
-    /// Whether the phase was written for the spec as it is now.
+    /// Whether the phase was recorded for the current spec.
     pub(crate) is_of_this_spec: bool,
-    /// Whether brokers come or go, and partitions move for that.
+    /// Whether the cluster is moving partitions to scale.
     pub(crate) scales: bool,
-    /// Whether it sets a limit of its own and has not written down yet which one was there before.
+    /// Whether the previous throttle must still be recorded before overriding it.
     pub(crate) owes_note: bool,
 }
 
-/// What comes next.
+/// The next step of a rebalance.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Step {
-    /// Ask which moves there would be.
+    /// Request a proposal.
     Propose,
-    /// Write down that moves are made from now on.
+    /// Record the start of execution.
     Begin,
-    /// Have the next moves made, and see how far they are.
+    /// Start the next moves and check progress.
     Move,
-    /// Stop what is under way.
+    /// Cancel the running moves.
     Stop,
-    /// It is done.
+    /// Nothing to do.
     Rest,
     Wait(Verdict),
 }
@@ -115,7 +115,7 @@ fn blocked(obstacle: &Obstacle) -> String {
     }
 }
 
-/// Moves are made from now on; with the limit that is there, if it is to be put back.
+/// Records the start of execution and any throttle to restore.
 pub(crate) fn begun(
     status: RebalanceStatus,
     before: Option<Result<LimitBefore, SafetyFailure>>,
@@ -130,7 +130,7 @@ pub(crate) fn begun(
     (RebalanceStatus { phase, limit_before, ..status }, verdict)
 }
 
-/// Whether all moves are made.
+/// Returns whether all moves have finished.
 pub(crate) fn is_done(moves: &MovesAnswer) -> bool {
     moves.planned == 0 && moves.moving == 0
 }
@@ -188,7 +188,7 @@ pub(crate) fn stopped(status: RebalanceStatus, result: Result<(), SafetyFailure>
     }
 }
 
-/// A completed one keeps its message, which names what could not move.
+/// Keeps a completed rebalance's message, which lists what could not move.
 pub(crate) fn rested(status: RebalanceStatus) -> Noted {
     let mut messages = status.conditions.iter().map(|condition| condition.message.as_str());
     let verdict =

@@ -1,4 +1,4 @@
-//! Whole rebalances, with a change of mind, and with the operator killed before anything is written down.
+//! Complete rebalances, including cancellation and crashes before status writes.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
@@ -9,16 +9,16 @@ use crds::rebalance::RebalancePhase;
 use super::*;
 use crate::safety::{BandwidthAnswer, MovesAnswer, ProposalAnswer, ProposedMoveAnswer};
 
-/// Partitions that are in the wrong place, and those that are on their way.
+/// A model of misplaced and moving partitions.
 #[derive(Clone, Default)]
 struct World {
     misplaced: u64,
     moving: u64,
     silent: bool,
     stops: usize,
-    /// What limits the moves.
+    /// The current throttle.
     limit: Option<u64>,
-    /// Limits under which moves were begun.
+    /// The throttles in effect when moves started.
     seen: BTreeSet<Option<u64>>,
 }
 
@@ -85,7 +85,7 @@ impl Brokers for Played {
     }
 }
 
-/// A Rebalance, its brokers, and what is written down of it.
+/// A Rebalance, its brokers and its stored status.
 struct Run {
     brokers: Arc<Played>,
     status: RebalanceStatus,
@@ -131,7 +131,6 @@ impl Run {
         verdict
     }
 
-    /// As it is now.
     fn world(&self) -> World {
         self.brokers.0.lock().unwrap().clone()
     }
@@ -142,7 +141,7 @@ impl Run {
 }
 
 #[tokio::test]
-async fn nothing_moves_before_a_person_approves() {
+async fn moves_nothing_before_approval() {
     let mut run = Run::of(5);
     for _ in 0..3 {
         let verdict = run.pass(false).await;
@@ -155,7 +154,7 @@ async fn nothing_moves_before_a_person_approves() {
 }
 
 #[tokio::test]
-async fn it_is_carried_out_once_whoever_is_killed_when() {
+async fn executes_once_despite_crash_at_any_step() {
     for killed_at in 0..6 {
         let mut run = Run::of(5);
         run.pass(false).await;
@@ -167,7 +166,7 @@ async fn it_is_carried_out_once_whoever_is_killed_when() {
             assert!(passes < 12, "it never ends");
         }
         assert_eq!((run.world().misplaced, run.world().moving), (0, 0), "killed at {killed_at}");
-        // What becomes uneven later is another matter.
+        // A later imbalance does not restart the rebalance.
         run.change(|world| world.misplaced = 3);
         assert!(matches!(run.pass(false).await, Verdict::Ready(Reason::Ready, _)));
         assert_eq!(run.world().misplaced, 3);
@@ -175,7 +174,7 @@ async fn it_is_carried_out_once_whoever_is_killed_when() {
 }
 
 #[tokio::test]
-async fn progress_is_told() {
+async fn reports_progress() {
     let mut run = Run::of(5);
     run.approve(true);
     run.pass(false).await;
@@ -186,7 +185,7 @@ async fn progress_is_told() {
 }
 
 #[tokio::test]
-async fn a_change_of_mind_stops_the_moves_also_after_a_kill() {
+async fn withdrawn_approval_stops_moves_even_after_crash() {
     for killed in [false, true] {
         let mut run = Run::of(5);
         run.approve(true);
@@ -201,7 +200,7 @@ async fn a_change_of_mind_stops_the_moves_also_after_a_kill() {
 }
 
 #[tokio::test]
-async fn no_answer_completes_and_stops_nothing() {
+async fn missing_response_neither_completes_nor_stops() {
     let mut run = Run::of(5);
     run.approve(true);
     run.pass(false).await;
@@ -214,7 +213,7 @@ async fn no_answer_completes_and_stops_nothing() {
 }
 
 #[tokio::test]
-async fn brokers_that_come_or_go_come_first() {
+async fn scaling_takes_priority() {
     let mut run = Run::of(5);
     run.scales = true;
     run.approve(true);
@@ -225,7 +224,7 @@ async fn brokers_that_come_or_go_come_first() {
 const OWN: Limits = Limits { bandwidth: Some(50), own: true, first: None };
 
 #[tokio::test]
-async fn its_own_limit_holds_for_its_moves_and_what_was_there_is_put_back_whoever_is_killed_when() {
+async fn applies_and_restores_throttle_despite_crash_at_any_step() {
     for (before, killed_at) in [None, Some(7)].into_iter().flat_map(|b| (0..7).map(move |k| (b, k)))
     {
         let mut run = Run::of(5);
@@ -246,7 +245,7 @@ async fn its_own_limit_holds_for_its_moves_and_what_was_there_is_put_back_whoeve
 }
 
 #[tokio::test]
-async fn of_two_with_limits_of_their_own_the_last_puts_back_what_was_there_before_both() {
+async fn overlapping_rebalances_restore_original_throttle() {
     for first_ends_first in [true, false] {
         let mut first = Run::of(5);
         first.change(|world| world.limit = Some(7));
@@ -273,7 +272,7 @@ async fn of_two_with_limits_of_their_own_the_last_puts_back_what_was_there_befor
 }
 
 #[tokio::test]
-async fn what_another_one_of_the_cluster_has_noted_is_found() {
+async fn finds_throttle_recorded_by_other_rebalance() {
     let (api, ctx) = crate::testing::FakeApi::start().await;
     let put = |name: &str, cluster: &str, status: serde_json::Value| -> Rebalance {
         let object = serde_json::json!({
@@ -294,7 +293,7 @@ async fn what_another_one_of_the_cluster_has_noted_is_found() {
 }
 
 #[tokio::test]
-async fn a_stop_puts_the_limit_back_also_after_a_kill() {
+async fn stop_restores_throttle_even_after_crash() {
     for killed in [false, true] {
         let mut run = Run::of(5);
         run.change(|world| world.limit = Some(7));
@@ -310,7 +309,7 @@ async fn a_stop_puts_the_limit_back_also_after_a_kill() {
 }
 
 #[tokio::test]
-async fn a_limit_may_come_and_change_while_it_moves() {
+async fn throttle_can_be_set_and_changed_during_moves() {
     let mut run = Run::of(5);
     run.approve(true);
     run.pass(false).await;
@@ -340,7 +339,7 @@ async fn the_clusters_limit_is_set_and_stays() {
 }
 
 #[test]
-fn its_own_bandwidth_goes_before_the_clusters_and_what_does_not_read_is_told() {
+fn bandwidth_overrides_cluster_and_invalid_value_is_reported() {
     let rebalance = |bandwidth: Option<&str>| -> Rebalance {
         serde_json::from_value(serde_json::json!({
             "apiVersion": "vltava.dev/v1alpha1", "kind": "Rebalance", "metadata": {"name": "r"},
@@ -369,7 +368,7 @@ fn its_own_bandwidth_goes_before_the_clusters_and_what_does_not_read_is_told() {
 }
 
 #[test]
-fn a_completed_one_goes_on_naming_what_could_not_move() {
+fn completed_rebalance_keeps_listing_blocked_moves() {
     let full = crate::safety::Obstacle { message: "disk full".to_owned(), ..Default::default() };
     let moves = MovesAnswer { planned: 0, moving: 0, left: 0, bytes_left: 0, blocked: vec![full] };
     let (mut status, verdict) = plan::moved(RebalanceStatus::default(), None, Ok(moves));

@@ -1,26 +1,26 @@
-//! What a broker's admin port says under `/safety/`, as JSON. Every type of that contract is here.
+//! The JSON types of the brokers' `/safety/` admin API.
 
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-/// `GET /safety/restart?brokers=1,2`: may these brokers be stopped at the same time, now?
+/// `GET /safety/restart?brokers=1,2`: whether these brokers can stop together now.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct RestartAnswer {
-    /// Missing means no.
+    /// Defaults to `false`.
     pub(crate) safe: bool,
-    /// What stands in the way.
+    /// The obstacles to stopping.
     pub(crate) reasons: Vec<Obstacle>,
-    /// Partitions that will not serve meanwhile whatever is done, such as those with one replica.
+    /// Partitions that will be unavailable regardless, such as those with one replica.
     pub(crate) unavoidable: Vec<Obstacle>,
-    /// Partitions that each of them leads.
+    /// Number of partitions led by each broker.
     pub(crate) leaders: BTreeMap<String, u64>,
     /// The active controller.
     pub(crate) controller: Option<i32>,
 }
 
-/// One thing that stands in the way.
+/// An obstacle to stopping brokers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Obstacle {
@@ -30,7 +30,7 @@ pub(crate) struct Obstacle {
     pub(crate) message: String,
 }
 
-/// `GET /safety/replicas?brokers=3,4`: what is left on these brokers.
+/// `GET /safety/replicas?brokers=3,4`: the replicas remaining on these brokers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct ReplicasAnswer {
@@ -40,13 +40,13 @@ pub(crate) struct ReplicasAnswer {
     pub(crate) moving: u64,
     #[serde(default)]
     pub(crate) bytes_left: u64,
-    /// Replicas that are not in sync; nothing from a broker that does not tell. Older releases count those of `unelectable` too.
+    /// Number of out-of-sync replicas, if reported. Older releases include `unelectable`.
     #[serde(default)]
     pub(crate) behind: Option<u64>,
-    /// Partitions that no other active broker has in sync; nothing from a broker that does not tell.
+    /// Number of partitions with no in-sync replica on another active broker, if reported.
     #[serde(default)]
     pub(crate) sole: Option<u64>,
-    /// Replicas of partitions that have no leader until an unclean election; nothing from a broker that does not tell.
+    /// Number of replicas of partitions that need an unclean election, if reported.
     #[serde(default)]
     pub(crate) unelectable: Option<u64>,
     #[serde(default)]
@@ -61,13 +61,13 @@ pub(crate) struct ReplicasAnswer {
     pub(crate) blocked: Vec<Obstacle>,
 }
 
-/// `POST /safety/evacuate` and `POST /safety/spread`: how far the moves are.
+/// `POST /safety/evacuate` and `POST /safety/spread`: reassignment progress.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct MovesAnswer {
     #[serde(default)]
     pub(crate) planned: u64,
-    /// Required, as are those left: missing numbers must not read as "done".
+    /// Required, like the remaining counts, so that missing numbers do not mean "done".
     pub(crate) moving: u64,
     pub(crate) left: u64,
     #[serde(default)]
@@ -76,7 +76,7 @@ pub(crate) struct MovesAnswer {
     pub(crate) blocked: Vec<Obstacle>,
 }
 
-/// `GET /safety/bandwidth`: the cluster-wide limit of what reassignments take of a broker.
+/// `GET /safety/bandwidth`: the cluster-wide per-broker reassignment throttle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct BandwidthAnswer {
@@ -85,7 +85,7 @@ pub(crate) struct BandwidthAnswer {
     pub(crate) bytes_per_second: Option<i64>,
 }
 
-/// `GET /safety/features`: the levels of features that the cluster has agreed on.
+/// `GET /safety/features`: the finalized feature levels.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub(crate) struct FeaturesAnswer {
     /// Required: missing ones must not read as "all are as high as they can be".
@@ -97,11 +97,11 @@ pub(crate) struct FeaturesAnswer {
 pub(crate) struct FeatureAnswer {
     pub(crate) name: String,
     pub(crate) level: i16,
-    /// What the active controller supports.
+    /// The highest level that the active controller supports.
     pub(crate) highest: i16,
 }
 
-/// `GET /safety/spread`: the moves that would even the brokers out.
+/// `GET /safety/spread`: the moves that would balance the brokers.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct ProposalAnswer {
@@ -109,12 +109,12 @@ pub(crate) struct ProposalAnswer {
     pub(crate) moves: u64,
     #[serde(default)]
     pub(crate) bytes: u64,
-    /// The first of them.
+    /// The first planned moves.
     #[serde(default)]
     pub(crate) partitions: Vec<ProposedMoveAnswer>,
     #[serde(default)]
     pub(crate) blocked: Vec<Obstacle>,
-    /// What the brokers did not know.
+    /// Notes about missing information.
     #[serde(default)]
     pub(crate) notes: Vec<String>,
 }
@@ -129,13 +129,13 @@ pub(crate) struct ProposedMoveAnswer {
     pub(crate) to: Vec<i32>,
 }
 
-/// `GET /safety/quorum`: who votes, and how far everybody is behind.
+/// `GET /safety/quorum`: the quorum's members and their lag.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct QuorumAnswer {
     /// The active controller, or -1.
     pub(crate) leader: Option<i32>,
-    /// Where the metadata log ends, as far as it is committed.
+    /// The committed end offset of the metadata log.
     pub(crate) high_watermark: u64,
     pub(crate) voters: Vec<QuorumMember>,
     pub(crate) observers: Vec<QuorumMember>,
@@ -147,21 +147,21 @@ pub(crate) struct QuorumAnswer {
 pub(crate) struct QuorumMember {
     pub(crate) id: i32,
     pub(crate) directory_id: String,
-    /// Records that it lacks; nothing if it has not been heard of.
+    /// Lag in records, or `None` if the node has not been seen.
     pub(crate) lag: Option<u64>,
-    /// Milliseconds since it had everything. It grows for a data folder that is no more, which the quorum lists for some
-    /// minutes beside that which took its place.
+    /// Milliseconds since it last caught up. Keeps growing for a replaced directory, which stays
+    /// listed for a few minutes.
     pub(crate) last_caught_up_ms: Option<u64>,
 }
 
 impl QuorumMember {
-    /// Less is a data folder that was heard of more recently.
+    /// Returns a value that is lower for more recently seen directories.
     pub(crate) fn age(&self) -> u64 {
         self.last_caught_up_ms.unwrap_or(u64::MAX)
     }
 }
 
-/// What comes with another status than 200.
+/// The body of a non-200 response.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(super) struct Refusal {
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn the_contract_reads() {
+    fn deserializes_responses() {
         let restart: RestartAnswer = read(serde_json::json!({
             "safe": true, "brokers": [1], "leaders": {"1": 12}, "controller": 2,
             "reasons": [{"kind": "partition", "topic": "t", "partition": 0, "message": "m"}],
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_never_reads_as_safe_or_done() {
+    fn missing_fields_never_mean_safe_or_done() {
         assert!(!read::<RestartAnswer>(serde_json::json!({})).unwrap().safe);
         assert!(read::<ReplicasAnswer>(serde_json::json!({"leaders": 0})).is_none());
         let old: ReplicasAnswer = read(serde_json::json!({"replicas": 0})).unwrap();

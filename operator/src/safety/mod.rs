@@ -1,7 +1,7 @@
-//! What the brokers themselves say: may these restart, what is left on those; and have them move everything off.
+//! Safety queries and reassignment commands for a cluster's brokers.
 //!
-//! It fails closed: no answer, an answer that does not read and an answer of the wrong node are all "not known",
-//! and whoever asked leaves everything as it is.
+//! Fails closed: a missing, invalid or foreign response counts as unknown, and the caller changes
+//! nothing.
 
 mod contract;
 mod live;
@@ -14,30 +14,30 @@ pub(crate) use contract::{
 };
 pub(crate) use live::{KnownCluster, LiveBrokers, Witnesses};
 
-/// What can be asked. Nothing changes by asking.
+/// A read-only query.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Question {
-    /// May these brokers stop together, now?
+    /// Whether these brokers can stop together now.
     Restart(Vec<i32>),
-    /// What is left on these brokers?
+    /// The replicas remaining on these brokers.
     Replicas(Vec<i32>),
-    /// Who votes?
+    /// The state of the metadata quorum.
     Quorum,
-    /// Which moves would even the brokers out?
+    /// The moves that would balance the brokers.
     Proposal,
-    /// What limits the moves?
+    /// The reassignment throttle.
     Bandwidth,
-    /// Which levels of features has the cluster agreed on?
+    /// The finalized feature levels.
     Features,
-    /// Which brokers are registered and not fenced?
+    /// The registered, unfenced brokers.
     Registered,
-    /// How many copies does this topic have?
+    /// A topic's replica counts.
     Copies(String),
-    /// Is this broker, which is not ready, recovering its log?
+    /// Whether an unready broker is recovering its log.
     Recovery(i32),
 }
 
-/// What was answered, one variant a question.
+/// The response to a query.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Answer {
     Restart(RestartAnswer),
@@ -52,86 +52,86 @@ pub(crate) enum Answer {
     Recovery(bool),
 }
 
-/// How many replicas the partitions of a topic have, those included that come.
+/// Replica counts of a topic's partitions, including replicas being added.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Copies {
     pub(crate) fewest: usize,
     pub(crate) most: usize,
 }
 
-/// What the brokers can be told to do. Each may be told again.
+/// An idempotent command for the brokers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Order {
     /// Move leaders off these brokers.
     Drain(Vec<i32>),
     /// Plan the next moves off these brokers.
     Evacuate(Vec<i32>),
-    /// Plan the next moves on to brokers that have too few.
+    /// Plan the next moves to underloaded brokers.
     Spread,
-    /// Plan the next moves towards so many replicas of each partition of a topic.
+    /// Plan the next moves towards a topic's replication factor.
     Resize { topic: String, replicas: i32 },
-    /// Limit what moves take of each broker to so many bytes a second, one way; `None`: as if no limit had been set.
+    /// Set the throttle in bytes per second, per broker and direction. `None` removes it.
     Limit(Option<u64>),
     /// Raise the levels of all features to the highest that the brokers support.
     RaiseFeatures,
-    /// Forget the moves off these brokers.
+    /// Cancel the moves off these brokers.
     StopMoves(Vec<i32>),
     /// Make a caught-up observer a voter.
     AddVoter { id: i32, directory_id: String },
     /// Make a voter an observer.
     RemoveVoter { id: i32, directory_id: String },
-    /// Forget a broker that has no replicas.
+    /// Unregister a broker that has no replicas.
     Unregister(i32),
 }
 
-/// What an order came to.
+/// The result of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Done {
     Moves(MovesAnswer),
     Done,
 }
 
-/// A question has no answer, or an order was not carried out.
+/// A failed query or command.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum SafetyFailure {
-    /// The active controller understood and says no, for now.
+    /// The active controller rejected the request for now.
     #[error("{0}")]
     Refused(String),
-    /// What the order is about does not exist.
+    /// The command's target does not exist.
     #[error("{0}")]
     NoSuch(String),
-    /// Brokers answer, and nobody leads them: no process that could is out of sight.
+    /// There is no active controller, and every possible candidate is accounted for.
     #[error("{0}")]
     Leaderless(String),
-    /// Nobody could say.
+    /// No valid response was received.
     #[error("{0}")]
     Unknown(String),
 }
 
 impl SafetyFailure {
-    /// The answer is that to another question, or of another order. It cannot happen, and is no answer.
+    /// Returns the failure for a response of the wrong type, which indicates a bug.
     pub(crate) fn mismatched() -> Self {
         Self::Unknown("the response does not match the request".to_owned())
     }
 }
 
-/// The seam: brokers over HTTP and Kafka's protocol, or a test's.
+/// Access to the brokers, abstracted for tests.
 pub(crate) trait Brokers {
-    /// Asks.
+    /// Runs a query.
     fn ask(
         &self,
         question: &Question,
     ) -> impl Future<Output = Result<Answer, SafetyFailure>> + Send;
-    /// Whether a broker that has answered is of a release that refuses writes to topics with fewer replicas than
-    /// `min.insync.replicas`.
+    /// Returns whether a responding broker's release rejects writes to topics with fewer replicas
+    /// than `min.insync.replicas`.
     fn are_strict(&self) -> bool {
         false
     }
-    /// Has them do something.
+    /// Sends a command.
     fn order(&self, order: &Order) -> impl Future<Output = Result<Done, SafetyFailure>> + Send;
 }
 
-/// Has moves begun that keep to a limit of bytes a second: where it cannot be set, none begin.
+/// Sets the throttle and then starts moves. None start if the throttle cannot be set.
 pub(crate) async fn begin_limited(
     brokers: &impl Brokers,
     limit: Option<u64>,

@@ -1,4 +1,4 @@
-//! Step four: the children reach the API server, pods last.
+//! Step four: applies the child objects, pods last.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 
@@ -7,7 +7,7 @@ use crate::api::{self, ApiFailure};
 use crate::context::Context;
 use crate::drive::Reconciled as _;
 
-/// Returns what the API server made of the StatefulSet.
+/// Returns the applied StatefulSet.
 pub(super) async fn apply(ctx: &Context, children: &Children) -> Result<StatefulSet, ApiFailure> {
     let (client, manager) = (&ctx.client, crds::SchemaRegistry::MANAGER);
     api::apply(client, manager, &children.account).await?;

@@ -1,4 +1,4 @@
-//! Step three, pure: all child objects.
+//! Step three: builds all child objects, without I/O.
 
 use std::collections::BTreeMap;
 
@@ -13,11 +13,11 @@ use super::validate::Wanted;
 use crate::hash;
 use crate::workload::{self, PodPlan, Probes, StatefulSetPlan};
 
-/// Time to answer the requests that have arrived, and to leave the group.
+/// Grace period for finishing requests and leaving the group.
 const GRACE_S: i64 = 30;
 const PORTS: [(&str, i32); 1] = [("rest", PORT as i32)];
 
-/// Everything that a registry is made of.
+/// A registry's child objects.
 #[derive(Debug)]
 pub(super) struct Children {
     pub(super) account: ServiceAccount,

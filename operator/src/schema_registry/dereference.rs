@@ -1,4 +1,4 @@
-//! Step one: the cluster, the instances and their pods.
+//! Step one: reads the cluster, the instances and their pods.
 
 use crds::SchemaRegistry;
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -11,7 +11,7 @@ use crate::context::Context;
 use crate::references::ClusterFound;
 use crate::user::worker::{Found, Kind};
 
-/// What is there.
+/// The live state.
 #[derive(Debug)]
 pub(super) struct Live {
     pub(super) cluster: Option<ClusterFound>,

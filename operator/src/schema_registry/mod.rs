@@ -21,11 +21,11 @@ use crate::verdict::Verdict;
 
 reconciled!(SchemaRegistry, SchemaRegistryStatus, registry);
 
-/// When to look again at instances that are ready.
+/// Resync interval for ready instances.
 const RESYNC: Duration = Duration::from_secs(60);
-/// When to look again while something is on its way.
+/// Poll interval during changes.
 const POLL: Duration = Duration::from_secs(2);
-/// When to look again at what cannot start yet; a change of the cluster comes by itself.
+/// Poll interval while blocked. Cluster changes trigger a reconcile anyway.
 const WAIT: Duration = Duration::from_secs(5);
 
 async fn reconcile(

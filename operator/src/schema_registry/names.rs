@@ -1,4 +1,4 @@
-//! Names of a SchemaRegistry's objects. The REST address is an interface: people and pipelines write it.
+//! Names of a SchemaRegistry's objects. The REST address is public API.
 
 use crds::schema_registry::{PORT, service_name};
 
@@ -23,7 +23,7 @@ pub(crate) fn headless(registry: &str) -> String {
     format!("{}-instances", common(registry))
 }
 
-/// Address of the REST API, from every namespace.
+/// Namespace-qualified URL of the REST API.
 pub(crate) fn url(registry: &str, namespace: &str) -> String {
     format!("http://{}.{namespace}.svc:{PORT}", common(registry))
 }

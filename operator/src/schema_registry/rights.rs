@@ -1,4 +1,4 @@
-//! Pure: the rights of a registry's instances on a protected cluster.
+//! The ACLs that a registry needs on a secured cluster. No I/O.
 
 use crds::SchemaRegistryConfig;
 use crds::user::AclOperation::{Create, DescribeConfigs, Read, Write};

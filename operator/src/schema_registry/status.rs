@@ -1,4 +1,4 @@
-//! After the steps: what the registry is.
+//! Computes the registry's status.
 
 use crds::{Reason, SchemaRegistryStatus};
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -45,7 +45,7 @@ pub(super) async fn status(
     (verdict, status)
 }
 
-/// Asks every ready instance: one that has started after the loss knows nothing of it.
+/// Queries every ready instance, since one started after the loss cannot detect it.
 async fn lost_topic(ctx: &Context, wanted: &Wanted, pods: &[Pod]) -> Option<Verdict> {
     let ask = |pod: String| async move {
         let url = names::instance_url(&wanted.name, &wanted.namespace, &pod);

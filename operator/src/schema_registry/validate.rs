@@ -1,4 +1,4 @@
-//! Step two, pure: what the spec asks for, with every default filled in, or why it cannot be.
+//! Step two: validates the spec and applies defaults, without I/O.
 
 use crds::{Resources, SchemaRegistry, SchemaRegistryConfig};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
@@ -10,14 +10,14 @@ use crate::user::worker::Login;
 use crate::verdict::Verdict;
 use crate::workload::{Image, PodExtras};
 
-/// What the registry will be. The steps after this one do not read the spec.
+/// The desired state. Later steps do not read the spec.
 #[derive(Debug)]
 pub(super) struct Wanted {
     pub(super) name: String,
     pub(super) namespace: String,
     pub(super) owner: Option<OwnerReference>,
     pub(super) bootstrap: String,
-    /// `None` on a cluster that asks for none.
+    /// `None` if the cluster has no authentication.
     pub(super) login: Option<Login>,
     pub(super) replicas: i32,
     pub(super) config: SchemaRegistryConfig,
@@ -33,7 +33,8 @@ pub(super) fn validate(
 ) -> Result<Wanted, Verdict> {
     let spec = &object.spec;
     let reference = &spec.cluster_ref.name;
-    // The first instance makes the topic with as many replicas as it finds brokers, so all of them have to be there.
+    // Wait for all brokers, since the first instance derives the topic's replication factor from
+    // their count.
     let cluster = match live.set {
         None => cluster_ready(object, live.cluster.as_ref(), reference)?,
         Some(_) => cluster_there(object, live.cluster.as_ref(), reference)?,

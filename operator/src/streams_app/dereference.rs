@@ -1,4 +1,4 @@
-//! Step one: the cluster, the topics, the workers and their pods.
+//! Step one: reads the cluster, the topics, the workers and their pods.
 
 use crds::streams_app::resource::StreamsApp;
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -12,29 +12,29 @@ use crate::kafka::KafkaFailure;
 use crate::references::ClusterFound;
 use crate::user::worker::{Found, Kind};
 
-/// What is there.
+/// The live state.
 #[derive(Debug, Default)]
 pub(crate) struct Live {
     pub(crate) cluster: Option<ClusterFound>,
     pub(crate) set: Option<StatefulSet>,
-    /// Has the version of the application that was applied last.
+    /// Holds the last applied version of the application.
     pub(crate) config: Option<ConfigMap>,
     pub(crate) pods: Vec<Pod>,
-    /// Volumes of workers that are or were.
+    /// Claims of current and former workers.
     pub(crate) claims: Vec<PersistentVolumeClaim>,
     pub(crate) topics: Topics,
     pub(crate) login: Found,
 }
 
-/// What is known of the topics that the application names.
+/// The availability of the application's topics.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) enum Topics {
-    /// All are there, or it does not matter now.
+    /// All exist, or no check is needed.
     #[default]
     There,
-    /// Missing ones: those that a Topic object promises, and those that nobody promises.
+    /// Missing topics, with and without a Topic object.
     Missing { promised: Vec<String>, unknown: Vec<String> },
-    /// The broker could not be asked.
+    /// The broker request failed.
     Unasked(String),
 }
 
@@ -74,7 +74,7 @@ async fn topics(object: &StreamsApp, ctx: &Context, address: &str) -> Topics {
     }
 }
 
-/// Whether a Topic object stands for a topic of the application's cluster.
+/// Returns whether a Topic object declares this topic in the application's cluster.
 fn is_promised(object: &StreamsApp, ctx: &Context, topic: &str) -> bool {
     let namespace = object.namespace().unwrap_or_default();
     !ctx.topics.standing_for(&namespace, &object.spec.cluster_ref.name, topic).is_empty()

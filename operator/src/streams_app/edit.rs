@@ -1,4 +1,4 @@
-//! An edit is compared with the version that runs before any worker is stopped for it.
+//! Validates an edit against the running version before stopping any worker.
 
 use crds::streams_app::resource::RESET;
 use serde_json::Value;
@@ -10,10 +10,10 @@ use super::validate::{Wanted, refusal};
 use crate::app_library::AppLibrary;
 use crate::verdict::Verdict;
 
-/// Events of one edit.
+/// Maximum number of Events per edit.
 const MAX_NOTICES: usize = 32;
 
-/// The application as the workers were last given it.
+/// Returns the last applied version of the application.
 pub(super) fn running(live: &Live) -> Option<&str> {
     Some(live.config.as_ref()?.data.as_ref()?.get(APP_FILE)?)
 }
@@ -23,7 +23,7 @@ pub(super) fn spec_of(app: &str) -> Option<Value> {
     Some(serde_json::from_str::<Value>(app).ok()?.get_mut("spec")?.take())
 }
 
-/// What to publish of the state once the edit is applied, or why it is not applied.
+/// Returns the edit's state change notices, or the verdict that rejects it.
 pub(super) fn check(
     library: &dyn AppLibrary,
     wanted: &Wanted,

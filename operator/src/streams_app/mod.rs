@@ -33,11 +33,11 @@ use crate::verdict::Verdict;
 
 reconciled!(StreamsApp, StreamsAppStatus, streamsapp);
 
-/// When to ask workers that are ready for tasks and lag again.
+/// Interval for refreshing the tasks and lag of ready workers.
 const RESYNC: Duration = Duration::from_secs(15);
-/// When to look again while something is on its way.
+/// Poll interval during changes.
 const POLL: Duration = Duration::from_secs(2);
-/// When to look again at what cannot start yet; a change of the cluster or of a topic comes by itself.
+/// Poll interval while blocked. Cluster and topic changes trigger a reconcile anyway.
 const WAIT: Duration = Duration::from_secs(5);
 
 async fn reconcile(
@@ -82,7 +82,7 @@ async fn reconcile(
     Ok(Outcome::Found { verdict, status, again: Some(again) })
 }
 
-/// What may be applied now and the Events that go with it, or why nothing may. A reset that is due comes first.
+/// Returns what may be applied and its Events, or the blocking verdict. A pending reset runs first.
 async fn admit(
     object: &StreamsApp,
     ctx: &Context,
@@ -104,7 +104,7 @@ async fn admit(
         (Request::Skipped(why), _) => Some(why),
         (Request::Nothing, _) => None,
     };
-    // Before the check of an edit, which may refuse to apply anything until the next value comes.
+    // Record this first, since the edit check may block all applies until the next value.
     if let Some(why) = skipped {
         reset::record(ctx, &wanted, live).await?;
         Notice::ResetSkipped(why).publish(object, ctx).await;
@@ -116,7 +116,7 @@ async fn admit(
     })
 }
 
-/// Whom to ask about the first worker that does not come.
+/// Returns the object whose Events may explain the first missing worker.
 fn suspect(wanted: &Wanted, live: &Live) -> Option<Suspect> {
     let set = names::common(&wanted.name);
     (0..wanted.replicas).find_map(|ordinal| {

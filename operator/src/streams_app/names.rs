@@ -10,7 +10,8 @@ pub(crate) fn labels(app: &str) -> Labels<'_> {
     Labels { owner_key: OWNER_KEY, owner: app, component: "streams" }
 }
 
-/// StatefulSet, ServiceAccount, PodDisruptionBudget, ConfigMap, and the headless Service that names the pods.
+/// StatefulSet, ServiceAccount, PodDisruptionBudget, ConfigMap, and the headless Service that names
+/// the pods.
 pub(crate) fn common(app: &str) -> String {
     format!("{app}-streams")
 }
@@ -31,7 +32,7 @@ pub(crate) fn pod(app: &str, ordinal: i32) -> String {
     format!("{}-{ordinal}", common(app))
 }
 
-/// Where one worker tells its status.
+/// URL of one worker's status endpoint.
 pub(crate) fn status_url(app: &str, ordinal: i32, namespace: &str) -> String {
     format!("http://{}.{}.{namespace}.svc:{ADMIN_PORT}/status", pod(app, ordinal), common(app))
 }

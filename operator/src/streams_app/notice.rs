@@ -1,4 +1,4 @@
-//! Events about an application's state. They report what happened once, so no condition has them.
+//! One-time Events about an application's state, which have no condition.
 
 use crds::streams_app::resource::{RESET, StreamsApp};
 use kube::runtime::events::{Event, EventType};
@@ -8,10 +8,10 @@ use crate::drive;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Notice {
-    /// An edit abandons some state, or begins it anew.
+    /// An edit abandons or reinitializes some state.
     StateChanged(String),
     Reset,
-    /// Why a value of the annotation resets nothing.
+    /// A reset annotation was ignored, with the reason.
     ResetSkipped(&'static str),
 }
 

@@ -1,4 +1,4 @@
-//! A new or edited application is checked against the partitions of its topics before any worker is started or stopped for it.
+//! Validates a new or edited application against its topics' partitions before touching workers.
 
 use crds::Reason;
 
@@ -9,14 +9,14 @@ use super::validate::{Wanted, refusal};
 use crate::context::Context;
 use crate::verdict::Verdict;
 
-/// The version that runs is not checked again, so that it can be scaled and upgraded whatever becomes of its topics.
+/// Skips the running version, so that topic changes never block scaling or upgrades.
 pub(super) async fn check(ctx: &Context, wanted: &Wanted, live: &Live) -> Result<(), Verdict> {
     let serves = live.cluster.as_ref().is_some_and(|cluster| cluster.serves);
     let is_new = edit::running(live) != Some(wanted.app.as_str()) && !wanted.has_own_topology;
     let library = ctx.apps.filter(|_| is_new && serves && live.topics == Topics::There);
     let Some(library) = library else { return Ok(()) };
     let Some(spec) = edit::spec_of(&wanted.app) else { return Ok(()) };
-    // Only an application with a StatefulSet can be reset, so internal topics that an earlier one has left must not keep it from getting one.
+    // A reset needs a StatefulSet, so leftover internal topics must not block creating one.
     let keeps_state = live.set.is_some() && wanted.reset != Request::Due;
     let (address, id) = (&wanted.bootstrap, &wanted.application_id);
     match ctx.kafka.check_app_partitions(address, library, id, &spec, keeps_state).await {

@@ -10,31 +10,30 @@ use super::names;
 use super::validate::Wanted;
 use crate::context::Context;
 
-/// Workers asked at once.
+/// Maximum concurrent status requests.
 const CONCURRENCY: usize = 16;
 
-/// `GET /status` of a worker, as far as it matters here.
+/// The relevant fields of a worker's `GET /status`.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct WorkerReport {
     /// Kafka Streams' state: `CREATED`, `REBALANCING`, `RUNNING`, `PENDING_ERROR`, `ERROR`, …
     pub(crate) state: String,
-    /// What it waits for, or what failed last.
+    /// The wait reason or last error.
     #[serde(default)]
     pub(crate) message: Option<String>,
-    /// Why it waits for its schema registry, while it does.
+    /// Set while the worker waits for its schema registry.
     #[serde(default)]
     pub(crate) schema_registry_wait: Option<String>,
-    /// Its tasks.
     #[serde(default)]
     pub(crate) tasks: Vec<IgnoredAny>,
-    /// Records that its tasks have still to read.
+    /// Total lag of the worker's tasks.
     #[serde(default)]
     pub(crate) lag: i64,
 }
 
-/// The report of each worker, by its ordinal; `Err` says why there is none. A worker whose pod does not run is
-/// not asked: its name may not even resolve.
+/// Returns each worker's report or error, by ordinal. Skips pods that are not running, whose names
+/// may not resolve.
 pub(crate) async fn probe(
     ctx: &Context,
     wanted: &Wanted,
@@ -49,8 +48,8 @@ pub(crate) async fn probe(
     stream::iter(asks).buffered(CONCURRENCY).collect().await
 }
 
-/// Whether pods that are not ready may stay so. They do not while partitions move or state is restored, nor when all workers run: a pod
-/// is ready some seconds after its worker.
+/// Returns whether unready pods may be stuck. They are not during a rebalance or restoration, or if
+/// all workers run, since readiness lags by a few seconds.
 pub(crate) fn may_be_stuck(reports: &[Result<WorkerReport, String>]) -> bool {
     let count = |state: &str| reports.iter().flatten().filter(|r| r.state == state).count();
     count("REBALANCING") == 0 && count("RUNNING") < reports.len()
@@ -75,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_worker_that_restores_is_not_taken_for_a_broken_one() {
+    fn restoring_worker_is_not_stuck() {
         let report = |state: &str| Ok(WorkerReport { state: state.into(), ..Default::default() });
         assert!(!may_be_stuck(&[report("RUNNING"), report("REBALANCING")]));
         assert!(!may_be_stuck(&[report("RUNNING"), report("RUNNING")]));
@@ -83,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn a_report_reads_whatever_else_a_worker_tells() {
+    fn report_ignores_unknown_fields() {
         let report: WorkerReport = serde_json::from_value(serde_json::json!({
             "state": "RUNNING", "message": null, "lag": 7, "restored": 3,
             "tasks": [{"id": "0_0", "restoring": false}, {"id": "0_1", "restoring": false}]}))

@@ -1,5 +1,5 @@
-//! Workers of two versions of an application never run side by side. They would share out different topics, and overwrite what the other
-//! version has committed. So an edit stops all workers before it starts any.
+//! Stops all workers before starting an edited application. Concurrent versions would assign
+//! different topics and overwrite each other's commits.
 
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -8,7 +8,7 @@ use k8s_openapi::jiff::Timestamp;
 use super::dereference::Live;
 use crate::workload::config_hash_of;
 
-/// How long after the end of its grace period a pod is waited for. On a lost node it stays until somebody removes it.
+/// How long to wait for a pod after its grace period. On a lost node it never terminates.
 const MAX_OVERDUE_S: i64 = 30;
 
 /// Whether the StatefulSet's template is of another version than `config_hash`.
@@ -17,7 +17,8 @@ pub(super) fn is_edited(live: &Live, config_hash: &str) -> bool {
     template.is_some_and(|template| is_of_another(template, config_hash))
 }
 
-/// Whether no worker may run yet. A lone worker is replaced by its StatefulSet, and a deleted pod on a lost node is not waited for.
+/// Returns whether all workers must stay stopped. A single worker is replaced by its StatefulSet,
+/// and pods on lost nodes are ignored.
 pub(super) fn must_stop_all(live: &Live, config_hash: &str, replicas: i32, now: Timestamp) -> bool {
     let are_several = replicas > 1 || live.pods.len() > 1 || is_stopped(live);
     are_several
@@ -35,7 +36,7 @@ fn is_overdue(pod: &ObjectMeta, now: Timestamp) -> bool {
     grace_end.is_some_and(|end| now.as_second() - end.0.as_second() > MAX_OVERDUE_S)
 }
 
-/// Whether the StatefulSet is to have no pods.
+/// Returns whether the StatefulSet is scaled to zero.
 pub(super) fn is_stopped(live: &Live) -> bool {
     live.set.as_ref().and_then(|set| set.spec.as_ref()?.replicas) == Some(0)
 }

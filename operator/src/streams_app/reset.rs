@@ -1,7 +1,7 @@
-//! The reset that an annotation asks for: all workers stop, state and offsets are deleted, and the workers start again.
+//! Annotation-triggered resets: stop all workers, delete state and offsets, and restart.
 //!
-//! The StatefulSet has the values that were dealt with. A value is written there by the same request that lets workers start, so a reset
-//! can be repeated until then, and never after.
+//! Handled values are recorded on the StatefulSet by the same request that restarts the workers. A
+//! reset can thus be retried until then, and never after.
 
 use crds::Reason;
 use crds::streams_app::resource::{RESET, StreamsApp};
@@ -20,23 +20,24 @@ use crate::hash;
 use crate::kafka::KafkaFailure;
 use crate::verdict::Verdict;
 
-/// On the StatefulSet: hashes of the annotation's values, the latest first. An operator that knows no resets removes it.
+/// StatefulSet annotation with hashes of handled values, newest first. Operators without reset
+/// support remove it.
 pub(super) const RESETS: &str = "vltava.dev/resets";
 /// The record of an application that has never had the annotation.
 const NO_VALUE: &str = "none";
-/// Values that are remembered, so that a revert in Git resets nothing.
+/// Number of values remembered, so that a Git revert triggers no reset.
 const MAX_VALUES: usize = 16;
 
-/// What the annotation asks for now.
+/// The annotation's current request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Request {
     Nothing,
     Due,
-    /// A new value that is only recorded, and why.
+    /// A new value that is recorded without a reset, with the reason.
     Skipped(&'static str),
 }
 
-/// The request, and the value of [`RESETS`] once it is dealt with.
+/// Returns the request and the value of [`RESETS`] after handling it.
 pub(super) fn request(object: &StreamsApp, set: Option<&StatefulSet>) -> (Request, String) {
     let record = set.and_then(|set| set.annotations().get(RESETS));
     let earlier: Vec<&str> = record.iter().flat_map(|record| record.split(',')).collect();
@@ -46,7 +47,7 @@ pub(super) fn request(object: &StreamsApp, set: Option<&StatefulSet>) -> (Reques
         return (Request::Nothing, record.map_or(NO_VALUE, String::as_str).to_owned());
     };
     let request = if set.is_none() {
-        // The object may have been made again from a file with an old value.
+        // The object may have been recreated with a stale value.
         Request::Skipped("the object was created with it; give it a new value")
     } else if record.is_none() {
         Request::Skipped("it was there when the operator was upgraded; give it a new value")
@@ -61,15 +62,15 @@ pub(super) fn request(object: &StreamsApp, set: Option<&StatefulSet>) -> (Reques
     (request, ids.take(MAX_VALUES).collect::<Vec<_>>().join(","))
 }
 
-/// Notes that a value is dealt with by skipping it.
+/// Records a skipped value.
 pub(super) async fn record(ctx: &Context, wanted: &Wanted, live: &Live) -> Result<(), ApiFailure> {
     let Some(set) = &live.set else { return Ok(()) };
     let patch = json!({"metadata": {"annotations": {RESETS: wanted.resets}}});
     api::merge(&ctx.client, set, "annotate", patch).await
 }
 
-/// Takes the next step of a reset that is due. Until it is done, the verdict says what it waits for. Nothing else may be applied
-/// meanwhile: an edit that comes with the reset is not checked against the state.
+/// Advances a pending reset, returning a verdict until it is done. Nothing else may be applied
+/// meanwhile, since an accompanying edit is not checked against the state.
 pub(super) async fn advance(
     ctx: &Context,
     library: &dyn AppLibrary,

@@ -1,4 +1,4 @@
-//! Pure: the rights of an application's workers on a protected cluster.
+//! The ACLs that an application's workers need on a secured cluster. No I/O.
 
 use crds::Reason;
 use crds::streams_app::resource::StreamsApp;
@@ -12,10 +12,10 @@ use crate::user::Rights;
 use crate::user::worker::Login;
 use crate::verdict::Verdict;
 
-/// A worker looks for it to learn whether the brokers can have transactions at all.
+/// Workers look up this topic to detect transaction support.
 const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
-/// Why the workers may not begin to log in: they would have no right to their topics.
+/// Blocks the switch to authentication if the workers would lose access to their topics.
 pub(super) fn refusal(object: &StreamsApp, live: &Live) -> Option<Verdict> {
     let set = live.set.as_ref();
     let begins = live.login.login(set).is_some() && set.and_then(Login::of).is_none();
@@ -36,7 +36,8 @@ pub(super) fn of(object: &StreamsApp) -> Rights {
     for topic in spec.processing.iter().filter_map(|p| p.dead_letter_topic.as_deref()) {
         rights.allow(Topic, topic, &[Write, Create, DescribeConfigs]);
     }
-    // Workers raise the limits of internal topics, and delete records of repartition topics that they have read.
+    // Workers raise the limits of internal topics, and delete records of repartition topics that
+    // they have read.
     let own = format!("{id}-*");
     rights.allow(Topic, &own, &[Read, Write, Create, Delete, DescribeConfigs, AlterConfigs]);
     rights.allow(TransactionalId, &own, &[Write]);

@@ -1,4 +1,4 @@
-//! After the steps: what the application is.
+//! Computes the status of a StreamsApp.
 
 use crds::streams_app::WorkerStatus;
 use crds::{Reason, StreamsAppStatus};
@@ -36,7 +36,7 @@ pub(crate) fn status(
         let text = "all workers stop before those of the edited application start";
         return (Verdict::working(Reason::AppStarting, text), status);
     }
-    // A worker's own words come before the pod's: they say what to correct.
+    // A worker's error takes precedence over the pod state because it is actionable.
     let verdict = failed(&pods, reports)
         .or_else(|| waits_for_registry(&pods, reports))
         .or_else(|| pods_verdict("workers", &pods, &live.pods, set))
@@ -44,8 +44,8 @@ pub(crate) fn status(
     (verdict, status)
 }
 
-/// The status of an application of which nothing is applied, for the reason in `verdict`. Workers that run go on as they are; those that
-/// were stopped for an edit or a reset stay so.
+/// Returns the status when `verdict` blocks the apply. Running workers continue, and those stopped
+/// for an edit or a reset stay stopped.
 pub(crate) fn held_back(
     mut status: StreamsAppStatus,
     live: &Live,
@@ -63,7 +63,7 @@ pub(crate) fn held_back(
     (verdict, status)
 }
 
-/// `None` if no worker said anything.
+/// Returns `None` if no worker reported a value.
 fn sum<T: std::iter::Sum>(values: impl Iterator<Item = T>) -> Option<T> {
     let mut values = values.peekable();
     values.peek().is_some().then(|| values.sum())
@@ -83,7 +83,7 @@ fn worker(pod: &str, report: &Result<WorkerReport, String>) -> WorkerStatus {
     }
 }
 
-/// A worker that failed for good; one in `PENDING_ERROR` tries again by itself.
+/// Reports a permanently failed worker. Workers in `PENDING_ERROR` retry automatically.
 fn failed(pods: &[String], reports: &[Result<WorkerReport, String>]) -> Option<Verdict> {
     let mut known = pods.iter().zip(reports).filter_map(|(pod, r)| Some((pod, r.as_ref().ok()?)));
     let (pod, report) = known.find(|(_, r)| r.state == "ERROR")?;
@@ -91,7 +91,7 @@ fn failed(pods: &[String], reports: &[Result<WorkerReport, String>]) -> Option<V
     Some(Verdict::stalled(Reason::AppFailed, format!("worker {pod} stopped: {why}")))
 }
 
-/// Such a worker processes nothing, although it may be `RUNNING`. At its start, its pod is not ready either.
+/// A waiting worker processes nothing, even if `RUNNING`. At startup, its pod is also unready.
 fn waits_for_registry(
     pods: &[String],
     reports: &[Result<WorkerReport, String>],
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_of_a_worker_stalls_the_application() {
+    fn worker_error_stalls_the_application() {
         let pods = ["a-0".to_owned()];
         let broken = WorkerReport {
             state: "ERROR".into(),
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wait_for_the_schema_registry_is_shown() {
+    fn reports_waiting_for_schema_registry() {
         let verdict = |field: &str| {
             let answer = serde_json::json!({"state": "RUNNING", field: "no such subject"});
             let report = serde_json::from_value(answer).unwrap();

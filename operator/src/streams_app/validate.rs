@@ -1,4 +1,4 @@
-//! Step two, pure: what the workers will run, or why they cannot.
+//! Step 2 (pure): validates the spec and computes the desired state.
 
 use crds::streams_app::resource::StreamsApp;
 use crds::{Reason, Resources, Storage};
@@ -17,32 +17,31 @@ use crate::user::worker::Login;
 use crate::verdict::Verdict;
 use crate::workload::{Image, PodExtras, live_claims};
 
-/// Largest `app.yaml`, in bytes: a ConfigMap takes 1 MiB in all.
+/// Maximum size of `app.yaml`. A ConfigMap is limited to 1 MiB.
 const MAX_APP_BYTES: usize = 900 * 1024;
 /// Fields that the workers do not read: a change of them restarts nothing.
 const OPERATOR_FIELDS: &[&str] =
     &["replicas", "resources", "storage", "image", "tests", "access", "pod"];
 
-/// What the application will be. The steps after this one do not read the spec.
+/// Desired state of the application. Later steps do not read the spec.
 #[derive(Clone, Debug)]
 pub(crate) struct Wanted {
     pub(crate) name: String,
     pub(crate) namespace: String,
     pub(crate) owner: Option<OwnerReference>,
     pub(crate) application_id: String,
-    /// Where the operator asks the brokers, and workers that do not log in.
+    /// Bootstrap address for the operator and for unauthenticated workers.
     pub(crate) bootstrap: String,
     pub(crate) login: Option<Login>,
     pub(crate) replicas: i32,
     /// `app.yaml`: the object as the worker reads it. JSON is YAML.
     pub(crate) app: String,
     pub(crate) config_hash: String,
-    /// Workers of the version before an edit are still there.
+    /// Whether workers from before an edit still exist.
     pub(crate) stops_all: bool,
     pub(crate) reset: reset::Request,
-    /// The record of resets, with this one.
+    /// Reset history, including this reset.
     pub(crate) resets: String,
-    /// Whether the topology is built into the image.
     pub(crate) has_own_topology: bool,
     /// Whether a table or step has `query: true`, or the image may have a queryable store.
     pub(crate) is_queryable: bool,
@@ -52,9 +51,9 @@ pub(crate) struct Wanted {
     pub(crate) resources: Option<Resources>,
     pub(crate) pod: PodExtras,
     pub(crate) image: Image,
-    /// The template of the pods that are there.
+    /// Template of the existing pods.
     pub(crate) template: Option<PodTemplateSpec>,
-    /// Volume templates of the StatefulSet that is there; they cannot be changed.
+    /// Immutable volume claim templates of the existing StatefulSet.
     pub(crate) claims: Option<Vec<PersistentVolumeClaim>>,
 }
 
@@ -78,19 +77,19 @@ pub(crate) fn validate(
         return Err(Verdict::stalled(Reason::InvalidSpec, text));
     }
     let reference = &spec.cluster_ref.name;
-    // Workers that cannot reach a broker only crash; those that run already go on without one.
+    // New workers crash without a broker, but running workers tolerate an outage.
     let cluster = match live.set {
         None => cluster_serving(object, live.cluster.as_ref(), reference)?,
         Some(_) => cluster_there(object, live.cluster.as_ref(), reference)?,
     };
     topics_there(object, &live.topics, reference, live.set.is_some())?;
     let app = app(object)?;
-    // Another image with a topology of its own is another version of the application.
+    // Changing an image with a built-in topology changes the application version.
     let own_image = spec.image.as_deref().filter(|_| has_own_topology);
     let config_hash = hash::of([app.as_str()].into_iter().chain(own_image));
     let (reset, resets) = reset::request(object, live.set.as_ref());
-    // An edit restarts the workers anyway, and this release has checked it: workers of an earlier one may not know its steps. So only an
-    // application that is not edited keeps the default image that it has.
+    // Only an unedited application keeps its default image. An edit restarts the workers anyway,
+    // and may use steps that an older release does not support.
     let unedited = live.set.as_ref().filter(|_| !recreate::is_edited(live, &config_hash));
     Ok(Wanted {
         name: object.name_any(),
@@ -121,7 +120,7 @@ pub(crate) fn validate(
     })
 }
 
-/// An application that does not compile never reaches a pod; one that runs goes on as it was.
+/// Rejects an application that does not compile, leaving running workers unchanged.
 fn compiles(object: &StreamsApp, check: AppCheck) -> Result<(), Verdict> {
     let spec = serde_json::to_value(&object.spec);
     let spec = spec
@@ -130,7 +129,7 @@ fn compiles(object: &StreamsApp, check: AppCheck) -> Result<(), Verdict> {
     if problems.is_empty() { Ok(()) } else { Err(refusal(&problems, "")) }
 }
 
-/// Names the first problem, with `hint` behind it, and counts the others.
+/// Reports the first problem followed by `hint`, and counts the rest.
 pub(super) fn refusal(problems: &[AppProblem], hint: &str) -> Verdict {
     let first = problems.first().map(|first| format!("spec.{}: {}", first.path, first.message));
     let more = match problems.len() {
@@ -140,7 +139,7 @@ pub(super) fn refusal(problems: &[AppProblem], hint: &str) -> Verdict {
     Verdict::stalled(Reason::InvalidSpec, format!("{}{hint}{more}", first.unwrap_or_default()))
 }
 
-/// Kafka Streams refuses to start without its topics, and so do we: before a pod starts or restarts.
+/// Checks that the topics exist before a pod starts or restarts, as Kafka Streams does.
 fn topics_there(
     object: &StreamsApp,
     topics: &Topics,
@@ -171,7 +170,6 @@ fn topics_there(
     }
 }
 
-/// The object as the worker reads it.
 fn app(object: &StreamsApp) -> Result<String, Verdict> {
     let refuse = |text: String| Verdict::stalled(Reason::InvalidSpec, text);
     let mut spec = serde_json::to_value(&object.spec)

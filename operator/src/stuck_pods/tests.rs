@@ -3,7 +3,6 @@ use serde_json::{Value, json};
 use super::*;
 use crate::testing::FakeApi;
 
-/// A pod whose container is in this state, and whether the kubelet called it ready.
 fn pod(name: &str, revision: &str, state: &Value, ready: bool) -> Value {
     let owner = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "demo", "uid": "u"});
     let container = json!({"name": "c", "image": "i", "imageID": "", "ready": ready, "restartCount": 0, "state": state});
@@ -34,7 +33,7 @@ fn ended() -> Value {
 }
 
 #[test]
-fn only_a_pod_of_an_old_template_that_is_not_ready_is_stuck() {
+fn only_unready_outdated_pods_are_stuck() {
     let stuck = |seen, revision, state: Value, ready| {
         let pod = serde_json::from_value(pod("demo-0", revision, &state, ready)).unwrap();
         is_stuck(&set(seen, 1), &pod)
@@ -46,7 +45,6 @@ fn only_a_pod_of_an_old_template_that_is_not_ready_is_stuck() {
     assert!(!stuck(2, "old", runs(), true), "its node is not heard from, and it may work");
 }
 
-/// Names of the pods that are deleted of a StatefulSet with so many replicas.
 async fn deleted(replicas: usize, pods: &[Value]) -> Vec<String> {
     const PODS: &str = "/api/v1/namespaces/shop/pods";
     let (api, ctx) = FakeApi::start().await;
@@ -62,14 +60,14 @@ async fn deleted(replicas: usize, pods: &[Value]) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn a_worker_that_can_start_again_is_kept_while_the_new_template_does_not_work() {
+async fn keeps_restartable_worker_while_new_template_is_broken() {
     let old = pod("demo-1", "old", &ended(), false);
     let new = pod("demo-2", "new", &waits(), false);
     assert_eq!(deleted(2, &[old, new]).await, [""; 0]);
 }
 
 #[tokio::test]
-async fn one_pod_goes_at_a_time_and_the_last_one_first() {
+async fn deletes_one_pod_at_a_time_highest_ordinal_first() {
     let old = |name| pod(name, "old", &ended(), false);
     let mut pods = [old("demo-9"), old("demo-10")];
     assert_eq!(deleted(2, &pods).await, ["demo-10"]);
@@ -78,9 +76,9 @@ async fn one_pod_goes_at_a_time_and_the_last_one_first() {
 }
 
 #[tokio::test]
-async fn while_a_pod_is_missing_only_one_that_never_started_goes() {
-    // The API server may refuse pods of the new template.
+async fn deletes_only_unstarted_pods_while_a_pod_is_missing() {
+    // The API server may reject pods with the new template.
     assert_eq!(deleted(2, &[pod("demo-0", "old", &ended(), false)]).await, [""; 0]);
-    // What a pod that cannot start takes of a quota may be what the missing one lacks.
+    // A pod that cannot start may hold quota that the missing pod needs.
     assert_eq!(deleted(2, &[pod("demo-0", "old", &waits(), false)]).await, ["demo-0"]);
 }

@@ -1,4 +1,4 @@
-//! Deletion of an object, and what the garbage collector makes of it, at once.
+//! Object deletion with immediate garbage collection.
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{FakeApi, conflict, not_found};
 
-/// Deletes an object, if it is still the one that is meant, and what it owns, unless that is to stay.
+/// Deletes an object if the preconditions match, and its dependents unless they are orphaned.
 pub(super) fn delete(api: &FakeApi, path: &str, options: &Value) -> Response {
     let mut objects = api.objects.lock().unwrap();
     let there = objects.get(path).map(|object| object["metadata"].clone()).unwrap_or_default();

@@ -1,13 +1,14 @@
-//! What the API server lets nobody change.
+//! Immutable fields.
 
 use serde_json::Value;
 
-/// Whether an apply would change the storage class of a claim, the size of one that has no volume, or the volume templates of a StatefulSet.
+/// Whether an apply would change the storage class of a claim, the size of one that has no volume,
+/// or the volume templates of a StatefulSet.
 pub(super) fn is_changed(path: &str, there: Option<&Value>, sent: &Value) -> bool {
     let (Some(there), Some(spec)) = (there, sent.get("spec")) else { return false };
     if path.contains("/statefulsets/") {
         let templates = there["spec"].get("volumeClaimTemplates");
-        // A merge patch has no kind, and leaves alone what it does not name.
+        // A merge patch has no kind and preserves omitted fields.
         let is_whole = sent.get("kind").is_some();
         return is_whole && templates.is_some() && templates != spec.get("volumeClaimTemplates");
     }

@@ -1,5 +1,5 @@
-//! A Connect worker for tests: it keeps connectors by their names, and takes keys that it does not know, as Kafka's does. It does not
-//! show passwords.
+//! A fake Connect worker. It stores connectors by name, accepts unknown keys as Kafka does, and
+//! hides passwords.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -14,15 +14,14 @@ use serde_json::{Value, json};
 
 use crate::connect_rest::ConnectRest;
 
-/// The value of `file` with which the worker refuses a configuration.
+/// Value of `file` that makes the worker reject a configuration.
 pub(crate) const REFUSED: &str = "refused";
 
-/// The worker's memory: the configurations of its connectors.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FakeWorker {
     configs: Arc<Mutex<Configs>>,
     followers: Arc<Mutex<Option<Followers>>>,
-    /// Of all connectors; `RUNNING` without one.
+    /// State of every connector. Defaults to `RUNNING`.
     state: Arc<Mutex<Option<&'static str>>>,
     /// Restarts and changes of offsets, as method and path.
     requests: Arc<Mutex<Vec<String>>>,
@@ -40,7 +39,7 @@ struct Followers {
 }
 
 impl FakeWorker {
-    /// Starts the worker, and gives a client that finds it under every address.
+    /// Starts the worker and returns a client that routes every address to it.
     pub(crate) async fn start() -> (Self, ConnectRest) {
         let worker = Self::default();
         let listener = tokio::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();

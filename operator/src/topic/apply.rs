@@ -1,4 +1,4 @@
-//! Step four: the order reaches Kafka.
+//! Step 4: applies the change to Kafka.
 
 use client::NewTopic;
 use crds::Topic;
@@ -30,8 +30,8 @@ pub(crate) async fn apply(
     }
 }
 
-/// Has the next moves towards so many replicas begun, and tells how far that is. It goes on where it was after any
-/// interruption: what is under way is in the cluster's metadata.
+/// Starts the next reassignments towards the replication factor and reports progress. Resumes after
+/// an interruption, because ongoing reassignments are in the cluster metadata.
 pub(crate) async fn resize(
     object: &Topic,
     ctx: &Context,
@@ -44,7 +44,7 @@ pub(crate) async fn resize(
         .map_err(|failure| SafetyFailure::Unknown(failure.describe()))?;
     let brokers = parts.brokers((&ctx.http, &ctx.kafka), (cluster, &namespace));
     let order = Order::Resize { topic: object.kafka_name().to_owned(), replicas };
-    // A Cluster whose limit does not read says so itself; until then nothing moves.
+    // The Cluster reports an invalid limit. Nothing is reassigned until it is fixed.
     let limit = api::get::<Cluster>(&ctx.client, &namespace, cluster)
         .await
         .map_err(|failure| SafetyFailure::Unknown(failure.describe()))?

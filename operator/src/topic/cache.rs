@@ -1,4 +1,4 @@
-//! The Topic controller's cache, which finds the objects for a topic of Kafka without reading all.
+//! Cache of Topic objects, indexed by Kafka topic.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -14,15 +14,15 @@ use crate::guarded::Guarded;
 /// Namespace, name of the topic in Kafka, name of the object.
 type Alias = (String, String, String);
 
-/// All Topics. It may lag: nothing destructive is decided by it.
+/// Cache of all Topics. It may be stale, so destructive decisions must not rely on it.
 #[derive(Clone)]
 pub(crate) struct TopicCache {
     pub(crate) store: Store<Guarded<Topic>>,
-    /// Objects whose topic has another name than they have. One is here before the store has it, and until the store has it no more.
+    /// Objects whose name differs from their topic's. An entry is added before the object enters
+    /// the store and removed after it leaves.
     aliases: Arc<Mutex<BTreeSet<Alias>>>,
 }
 
-/// Keeps a [`TopicCache`] as a watch reports.
 pub(crate) struct CacheWriter {
     pub(super) cache: TopicCache,
     writer: Writer<Guarded<Topic>>,
@@ -35,7 +35,7 @@ impl TopicCache {
         (cache.clone(), CacheWriter { cache, writer })
     }
 
-    /// The objects that stand for a topic of a Cluster.
+    /// Returns the objects that refer to a topic of a Cluster.
     pub(crate) fn standing_for(
         &self,
         namespace: &str,
@@ -67,7 +67,7 @@ impl TopicCache {
 }
 
 impl CacheWriter {
-    /// Takes an event of the watch. Returns the object that it has replaced or removed.
+    /// Applies a watch event and returns the replaced or removed object.
     pub(super) fn apply(&mut self, event: &Event<Guarded<Topic>>) -> Option<Arc<Guarded<Topic>>> {
         let cache = &self.cache;
         if let Event::Apply(object) | Event::InitApply(object) = event {

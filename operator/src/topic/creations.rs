@@ -1,5 +1,5 @@
-//! Topics that are to be created at the same time share a request: brokers take those of a connection one after the other, and flush
-//! their metadata log for each.
+//! Batches concurrent topic creations. Brokers process a connection's requests sequentially and
+//! flush the metadata log for each.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
@@ -9,26 +9,26 @@ use tokio::sync::oneshot;
 
 use crate::kafka::KafkaFailure;
 
-/// Most partitions in a request for several topics: brokers refuse a whole request that has too many.
+/// Maximum partitions per batch. Brokers reject the whole request if it has too many.
 const MAX_PARTITIONS: i32 = 256;
 
 type Created = Result<(), KafkaFailure>;
 type Answers = Result<Vec<(String, Result<(), ApiError>)>, KafkaFailure>;
 type Waiting = (NewTopic, oneshot::Sender<Created>);
 
-/// The topics that wait, by the address of their cluster.
+/// Pending topic creations by cluster address.
 #[derive(Debug, Default)]
 pub(crate) struct Creations(Mutex<HashMap<String, Weak<Queue>>>);
 
 #[derive(Debug, Default)]
 struct Queue {
     waiting: Mutex<VecDeque<Waiting>>,
-    /// Held by whoever sends a request.
+    /// Held while a request is in flight.
     turn: tokio::sync::Mutex<()>,
 }
 
 impl Creations {
-    /// Creates a topic, at once if no request is under way; else with all that have come by its end.
+    /// Creates a topic immediately, or in the next batch if a request is in flight.
     pub(super) async fn create<F: Future<Output = Answers>>(
         &self,
         address: &str,
@@ -48,7 +48,7 @@ impl Creations {
             if !batch.is_empty() {
                 let answers = send(batch.iter().map(|(topic, _)| topic.clone()).collect()).await;
                 for (topic, sender) in batch {
-                    // Whoever has gone needs no answer.
+                    // The caller may have been cancelled.
                     sender.send(answer_for(&topic.name, &answers)).ok();
                 }
             }
@@ -65,7 +65,7 @@ impl Creations {
 }
 
 impl Queue {
-    /// The first topic, and those behind it that fit into its request.
+    /// Dequeues the first topic and as many more as fit in the request.
     fn take(&self) -> Vec<Waiting> {
         let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
         waiting.retain(|(_, sender)| !sender.is_closed());
@@ -102,7 +102,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn topics_share_requests_and_each_gets_its_own_answer() {
+    async fn batches_creations_and_returns_per_topic_results() {
         let (creations, sizes) = (Creations::default(), Mutex::new(Vec::new()));
         let send = |topics: Vec<NewTopic>| {
             sizes.lock().unwrap().push(topics.len());

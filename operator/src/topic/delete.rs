@@ -1,4 +1,4 @@
-//! What becomes of a topic whose object is being deleted.
+//! Handles the deletion of a Topic object.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use crate::finalizer;
 use crate::kafka::KafkaFailure;
 use crate::verdict::Verdict;
 
-/// Deletes the topic with the object, if the spec says so, the cluster is still there and no other object stands for the topic.
+/// Deletes the topic if the spec requests it, the cluster exists and no other object refers to it.
 pub(super) async fn delete(
     object: &Topic,
     ctx: &Context,
@@ -34,7 +34,7 @@ pub(super) async fn delete(
                      the deletion of this one",
                     GRACE.as_secs()
                 );
-                // A moment later, so that those deleted with it are looked up together.
+                // Delay slightly so that objects deleted together share one lookup.
                 return Ok(deleting(object, text, left + others::FRESH));
             }
             Fate::Kept(other) => {
@@ -62,7 +62,7 @@ async fn delete_topic(
     if let Err(why) = ctx.may_act(&namespace).await? {
         return Ok(deleting(seen, why, POLL));
     }
-    // As it is, and not as a cache has it, which may be minutes behind: somebody may have changed their mind.
+    // Bypass the cache, which can be minutes stale. The user may have changed the policy.
     let object = api::get::<Topic>(&ctx.client, &namespace, &name).await?;
     let is_meant = |object: &Topic| object.uid() == seen.uid() && finalizer::has(object);
     let Some(object) = object.filter(is_meant) else { return Ok(Outcome::Gone) };
@@ -76,7 +76,7 @@ async fn delete_topic(
     Ok(Outcome::Gone)
 }
 
-/// Deletes the topic, unless the object was refused and has never changed it.
+/// Deletes the topic, unless the object was rejected and never modified it.
 async fn delete_if_taken(object: &Topic, ctx: &Context, address: &str) -> Result<(), KafkaFailure> {
     let (topic, name) = (object.kafka_name(), object.name_any());
     let known = object.status.as_ref().and_then(|status| status.topic_id.as_deref());

@@ -1,4 +1,4 @@
-//! Step one: the cluster, and other objects for the same topic.
+//! Step 1: fetches the cluster and other objects for the same topic.
 
 use crds::Topic;
 use kube::ResourceExt as _;
@@ -7,7 +7,6 @@ use crate::api::{self, ApiFailure};
 use crate::context::Context;
 use crate::references::ClusterFound;
 
-/// What is there.
 #[derive(Debug)]
 pub(crate) struct Found {
     pub(crate) cluster: Option<ClusterFound>,
@@ -24,7 +23,7 @@ pub(crate) async fn dereference(object: &Topic, ctx: &Context) -> Result<Found, 
     Ok(Found { cluster, older: older.map(|older| older.name_any()) })
 }
 
-/// Two objects for one topic would fight for ever: the older one has it.
+/// The older object owns the topic. Otherwise the two would overwrite each other indefinitely.
 fn yields(object: &Topic, other: &Topic) -> bool {
     let created = |topic: &Topic| topic.metadata.creation_timestamp.as_ref().map(|time| time.0);
     other.metadata.uid != object.metadata.uid
@@ -45,14 +44,14 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_object_has_the_topic() {
+    fn oldest_object_owns_the_topic() {
         let (first, second) = (topic("a", "1", 1), topic("b", "2", 2));
         assert!(yields(&second, &first));
         assert!(!yields(&first, &second) && !yields(&first, &first));
     }
 
     #[test]
-    fn of_two_of_the_same_second_one_has_it() {
+    fn creation_time_tie_has_one_owner() {
         let (first, second) = (topic("a", "1", 1), topic("b", "2", 1));
         assert_ne!(yields(&first, &second), yields(&second, &first));
     }

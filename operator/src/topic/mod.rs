@@ -1,4 +1,5 @@
-//! `Topic`: created, grown and configured through Kafka's own admin protocol. Drift is put right.
+//! The `Topic` controller. Creates, expands and configures topics through Kafka's admin protocol,
+//! and corrects drift.
 
 mod apply;
 mod cache;
@@ -32,17 +33,17 @@ use crate::verdict::{self, Verdict};
 
 reconciled!(Topic, TopicStatus, topic);
 
-/// When to compare a ready topic with its spec again; a fifth more or less, so that topics do not all come at once.
+/// Resync interval of a ready topic, with 20% jitter to spread the load.
 const RESYNC: Duration = Duration::from_secs(60);
-/// With many Topics it is this much for each, so that 50 are compared in a second.
+/// Scales the resync interval so that at most 50 topics are checked per second.
 const RESYNC_PER_TOPIC: Duration = Duration::from_millis(20);
-/// When to try again what waits for a cluster; a change of the cluster comes by itself.
+/// Retry interval while waiting for a cluster. Cluster changes also trigger a reconcile.
 const POLL: Duration = Duration::from_secs(5);
-/// When to look again at moves, and to begin the next ones.
+/// Poll interval during reassignments.
 const MOVING: Duration = Duration::from_secs(2);
-/// When to try again what needs a person, in case the person changed something that sends no event.
+/// Retry interval while stalled, in case the fix produces no watch event.
 const STALLED: Duration = Duration::from_secs(30);
-/// Pauses before each further look for a topic that has just been created: the broker that is asked may learn of it after the controller.
+/// Delays between lookups of a new topic. The broker's metadata may lag the controller's.
 const UNTIL_SEEN: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(200)];
 
 async fn reconcile(object: &Topic, ctx: &Context) -> Result<Outcome<TopicStatus>, ApiFailure> {
@@ -59,7 +60,6 @@ async fn reconcile(object: &Topic, ctx: &Context) -> Result<Outcome<TopicStatus>
     Ok(outcome(object, verdict, RESYNC.max(RESYNC_PER_TOPIC.saturating_mul(topics))))
 }
 
-/// What a pass found.
 struct Seen {
     verdict: Verdict,
     live: Option<LiveTopic>,
@@ -72,7 +72,7 @@ impl Seen {
     }
 }
 
-/// Brings the topic to what the spec asks for, one change a pass, and looks again.
+/// Applies at most one change towards the spec, then rechecks the topic.
 async fn carry_out(
     object: &Topic,
     ctx: &Context,
@@ -80,9 +80,9 @@ async fn carry_out(
 ) -> Result<Seen, KafkaFailure> {
     let (name, address) = (object.kafka_name(), &cluster.address);
     let live = ctx.kafka.topic(address, name).await?;
-    // A topic of the same name may have been made by somebody else.
+    // Another client may have created a topic with the same name.
     let known = object.status.as_ref().and_then(|status| status.topic_id.as_ref());
-    // One that was there may be so again once all brokers are.
+    // A known topic may reappear once all brokers are online.
     let may_be_made = cluster.ready || (cluster.serves && known.is_none());
     if live.is_none() && !may_be_made {
         return Ok(Seen::only(references::unready(&object.spec.cluster_ref.name, cluster, None)));
@@ -96,7 +96,7 @@ async fn carry_out(
     let change = match plan::plan(&object.spec, live.as_ref(), is_taken) {
         plan::Plan::Nothing => return Ok(seen(as_asked())),
         plan::Plan::Refused(verdict) if is_taken => return Ok(seen(verdict)),
-        // Its id stays away from the status: the object has not taken it over.
+        // Omit the topic id from the status, because the object has not adopted the topic.
         plan::Plan::Refused(verdict) => return Ok(Seen::only(verdict)),
         plan::Plan::Resize(replicas) => {
             let answer = apply::resize(object, ctx, replicas).await;
@@ -118,7 +118,7 @@ async fn carry_out(
     Ok(seen(Verdict::working(Reason::Applying, text)))
 }
 
-/// A topic that has just been created, if it is ready already: that saves a pass and a write of the status.
+/// Returns a newly created topic if it is already ready, saving a reconcile and a status write.
 async fn as_made(object: &Topic, ctx: &Context, cluster: &ClusterFound) -> Option<Seen> {
     let mut pauses = UNTIL_SEEN.into_iter();
     let live = loop {
@@ -147,7 +147,7 @@ fn outcome(
                 status.partitions = Some(live.partitions);
                 status.replicas = Some(live.replicas);
             }
-            // What could not be asked about is not over.
+            // Keep the reassignment status while the cluster cannot be queried.
             if !matches!(verdict.reason(), Reason::Unreachable | Reason::ClusterNotReady) {
                 status.reassignment = reassignment;
             }

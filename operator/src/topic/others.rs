@@ -1,7 +1,7 @@
-//! Other objects that stand for the same topic of Kafka. A topic that one of them names is never deleted for another one: who renames
-//! an object deletes it and makes the next, in whichever order.
+//! Finds other objects that refer to the same Kafka topic. A referenced topic is never deleted,
+//! because renaming an object is a delete and a create in either order.
 //!
-//! A Topic names a Cluster of its own namespace, so objects of other namespaces can mean no topic of it.
+//! A Topic can only refer to a Cluster in its own namespace, so other namespaces are ignored.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -14,38 +14,38 @@ use kube::{Client, ResourceExt as _};
 use super::grace::Graces;
 use crate::api::{self, ApiFailure};
 
-/// How old a look may be.
+/// Maximum age of a shared list.
 pub(super) const FRESH: Duration = Duration::from_secs(1);
 
-/// What becomes of the topic of an object that is being deleted.
+/// Outcome for the topic of a deleted object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Fate {
-    /// This object stands for it from now on.
+    /// The named object takes over the topic.
     Kept(String),
-    /// Nobody does yet: look again after so long.
+    /// No successor yet. Check again after this delay.
     Undecided(Duration),
     Deleted,
 }
 
-/// Who stands for the topics of each namespace, as the API server itself had it a moment ago: a cache may not know of an object that was
-/// just made. Many objects are often deleted at once, and to look is to read them all, so they share a look.
+/// Recent lists of Topics by namespace, read from the API server because a cache may miss a new
+/// object. Concurrent deletions share one list, as listing is expensive.
 #[derive(Debug, Default)]
 pub(crate) struct Others(Mutex<HashMap<String, Arc<tokio::sync::Mutex<Known>>>>);
 
-/// What is known of the objects of one namespace.
+/// Per-namespace state.
 #[derive(Debug, Default)]
 struct Known {
     last: Option<Look>,
     graces: Graces,
 }
 
-/// What there was at some moment.
+/// Snapshot of a namespace's Topics.
 #[derive(Debug)]
 struct Look {
     begun: Instant,
     /// Objects that are not being deleted, by Cluster and topic.
     objects: HashMap<(String, String), Vec<Named>>,
-    /// UIDs of all objects, also of those that are being deleted.
+    /// UIDs of all objects, including terminating ones.
     uids: HashSet<String>,
 }
 
@@ -56,7 +56,7 @@ struct Named {
 }
 
 impl Others {
-    /// What becomes of the topic of an object that is being deleted.
+    /// Decides whether to keep or delete the topic of a deleted object.
     pub(super) async fn fate(&self, client: &Client, object: &Topic) -> Result<Fate, ApiFailure> {
         let namespace = object.namespace().unwrap_or_default();
         let known = {
@@ -66,7 +66,7 @@ impl Others {
         let mut known = known.lock().await;
         let (end, now) = (known.graces.end(object), Instant::now());
         let is_over = end <= now;
-        // One from before the end of the grace may lack who came until then.
+        // A list from before the end of the grace period may miss a successor.
         let is_new = |look: &Look| look.begun.elapsed() < FRESH && (!is_over || look.begun >= end);
         let look = match known.last.take().filter(is_new) {
             Some(look) => look,
@@ -87,7 +87,6 @@ impl Others {
         Ok(if is_over { Fate::Deleted } else { Fate::Undecided(end.duration_since(now)) })
     }
 
-    /// Ends the graces that have begun, as if their time had passed.
     #[cfg(test)]
     pub(crate) async fn end_graces(&self) {
         let all: Vec<_> = self.0.lock().unwrap().values().cloned().collect();
@@ -99,7 +98,8 @@ impl Others {
     }
 }
 
-/// Whether another object for the same topic is still there: of two that are deleted at once, none keeps the topic for the other.
+/// Returns whether `other` is still live. Two objects deleted together must not retain the topic
+/// for each other.
 async fn is_left(client: &Client, object: &Topic, other: &str) -> Result<bool, ApiFailure> {
     let namespace = object.namespace().unwrap_or_default();
     let found = api::get_any::<Topic>(client, &namespace, other).await?;
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_names_the_topic_of_the_same_cluster_keeps_it() {
+    fn reference_in_same_cluster_retains_topic() {
         let deleted = json!({"deletionTimestamp": "2026-01-01T00:00:00Z"});
         let old: Topic = object(
             "old",

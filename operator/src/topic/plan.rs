@@ -1,4 +1,4 @@
-//! Step three, pure: the one next change that brings the topic nearer to the spec, or why there is none.
+//! Step 3 (pure): plans the next change towards the spec.
 
 use std::collections::BTreeMap;
 
@@ -10,23 +10,21 @@ use crate::kafka::{KeyChange, LiveTopic};
 use crate::safety::{MovesAnswer, SafetyFailure};
 use crate::verdict::Verdict;
 
-/// Kafka's key for how many copies a write needs.
 const MIN_IN_SYNC: &str = "min.insync.replicas";
 
-/// What is to be done.
 #[derive(Debug)]
 pub(crate) enum Plan {
-    /// The topic is as the spec asks.
+    /// The topic matches the spec.
     Nothing,
-    /// One order to Kafka.
+    /// Send one admin request.
     Change(Change),
-    /// It has another number of replicas, or is perhaps on its way to this one: the brokers know.
+    /// The replication factor differs, or a reassignment may be in progress.
     Resize(i32),
-    /// It cannot be done.
+    /// The spec cannot be applied.
     Refused(Verdict),
 }
 
-/// One order to Kafka.
+/// A single admin request.
 #[derive(Debug)]
 pub(crate) enum Change {
     Create { partitions: i32, replicas: Option<i32>, configs: BTreeMap<String, String> },
@@ -35,7 +33,7 @@ pub(crate) enum Change {
 }
 
 impl Change {
-    /// For the status.
+    /// Describes the change for the status.
     pub(crate) fn describe(&self) -> String {
         match self {
             Self::Create { partitions, .. } => {
@@ -50,7 +48,7 @@ impl Change {
     }
 }
 
-/// `is_taken`: whether the status of the object names this very topic already.
+/// Plans the next action. `is_taken` is whether the status already has this topic's id.
 pub(crate) fn plan(spec: &TopicSpec, live: Option<&LiveTopic>, is_taken: bool) -> Plan {
     let Some(live) = live else {
         let configs = spec.config.clone();
@@ -76,7 +74,7 @@ pub(crate) fn plan(spec: &TopicSpec, live: Option<&LiveTopic>, is_taken: bool) -
     }
     let mut changes = config_changes(&spec.config, &live.overrides);
     if spec.replicas.is_some_and(|replicas| replicas > live.replicas) {
-        // Brokers of older releases refuse writes while a topic has fewer replicas than that.
+        // Older brokers reject writes while the topic has fewer replicas than the minimum ISR.
         changes.retain(|(key, _)| key != MIN_IN_SYNC);
     }
     if !changes.is_empty() {
@@ -88,14 +86,15 @@ pub(crate) fn plan(spec: &TopicSpec, live: Option<&LiveTopic>, is_taken: bool) -
     }
 }
 
-/// Whether the topic goes with an object that is deleted and asks for that; `known` is the topic's id in the object's status. Without it,
-/// the object may have been refused before it had changed anything: the topic goes only if it is as after its creation for the object.
+/// Returns whether the topic may be deleted with its object. `known` is the topic id in the status.
+/// Without it, the object may never have adopted the topic, so the topic must look as if it was
+/// created from the spec.
 pub(super) fn goes_with(spec: &TopicSpec, known: Option<&str>, live: &LiveTopic) -> bool {
     known == Some(&live.id)
         || matches!(plan(spec, Some(live), false), Plan::Nothing | Plan::Resize(_))
 }
 
-/// The spec must name the settings of a topic that it takes over where to clear them may be to lose records.
+/// Rejects an adoption if the spec omits settings whose removal could lose records.
 fn unnamed_cleanup(spec: &TopicSpec, live: &LiveTopic) -> Option<Verdict> {
     let unnamed = spec.unnamed_cleanup(&live.overrides);
     if unnamed.is_empty() {
@@ -109,13 +108,13 @@ fn unnamed_cleanup(spec: &TopicSpec, live: &LiveTopic) -> Option<Verdict> {
     Some(Verdict::stalled(Reason::InvalidSpec, text))
 }
 
-/// Whether the topic certainly has so many replicas. A replica that comes is among those of its partition at once, and is not
-/// in sync before the end.
+/// Returns whether the topic definitely has this replication factor. A replica being added is
+/// listed immediately, but joins the ISR only at the end.
 fn fits(live: &LiveTopic, replicas: i32) -> bool {
     live.replicas == replicas && live.most_replicas == replicas && live.incomplete == 0
 }
 
-/// What to say of a change of the number of replicas; nothing once it is complete.
+/// Reports the progress of a replication factor change, or nothing once it is complete.
 pub(crate) fn resizing(
     replicas: i32,
     answer: Result<MovesAnswer, SafetyFailure>,
@@ -154,7 +153,7 @@ pub(crate) fn resizing(
     Some((Verdict::working(Reason::Reassigning, text), Some(progress)))
 }
 
-/// Keys to set, and keys to take back that somebody else set or that the spec had before.
+/// Returns the keys to set, and the keys to delete because the spec does not have them.
 fn config_changes(
     wanted: &BTreeMap<String, String>,
     live: &BTreeMap<String, String>,
@@ -165,8 +164,8 @@ fn config_changes(
     set.chain(gone.map(|key| (key.clone(), KeyChange::Clear))).collect()
 }
 
-/// What to say of a topic that is as the spec asks. A topic without `spec.replicas` has as many as its cluster gave new topics when it was
-/// made, `copies` is what it gives now.
+/// Returns the verdict for a topic that matches its spec. Without `spec.replicas`, a topic keeps
+/// the cluster default from its creation. `copies` is the current default.
 pub(crate) fn ready(object: &Topic, live: &LiveTopic, copies: i32) -> Verdict {
     if live.leaderless > 0 {
         let text = format!("{} of {} partitions have no leader", live.leaderless, live.partitions);

@@ -1,4 +1,4 @@
-//! Where there are many Topics, they share what was read of their Cluster: each change of it makes all of them look.
+//! Shares Cluster reads among many Topics, because each Cluster change reconciles all of them.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -10,15 +10,15 @@ use crate::api::ApiFailure;
 use crate::context::Context;
 use crate::references::ClusterFound;
 
-/// Topics from which on they do.
+/// Number of Topics at which sharing starts.
 const MANY: usize = 200;
-/// How long an answer is shared after it has come. A busy API server may take longer than this to answer.
+/// Lifetime of a shared response, counted from its arrival because the request may take longer.
 const FRESH: Duration = Duration::from_millis(500);
 
-/// Empty while the answer is waited for.
+/// Empty while the request is in flight.
 type Read = Arc<OnceCell<(Instant, Option<ClusterFound>)>>;
 
-/// Clusters that are being read, or were a moment ago, by namespace and name.
+/// In-flight and recent Cluster reads, by namespace and name.
 #[derive(Debug, Default)]
 pub(crate) struct RecentClusters(Mutex<HashMap<(String, String), Read>>);
 
@@ -36,7 +36,8 @@ impl RecentClusters {
         self.share((namespace.to_owned(), name.to_owned()), read).await
     }
 
-    /// The answer of a read that is under way or recent; `read` runs if there is none, or if that fails.
+    /// Returns the result of an in-flight or recent read. Calls `read` if there is none or it
+    /// fails.
     async fn share(
         &self,
         key: (String, String),
@@ -64,7 +65,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn topics_that_ask_at_once_share_one_read_of_each_cluster() {
+    async fn concurrent_topics_share_one_read_per_cluster() {
         let (recent, reads) = (RecentClusters::default(), Cell::new(0));
         let ask = |number: u32| {
             recent.share(("shop".to_owned(), format!("c{}", number % 2)), async {

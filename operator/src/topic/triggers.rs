@@ -1,4 +1,4 @@
-//! Which Topics get a pass when a Topic or a Cluster changes.
+//! Maps Topic and Cluster changes to reconciles.
 
 use std::sync::Arc;
 
@@ -19,10 +19,9 @@ use crate::{api, finalizer, verdict};
 
 type Due = ObjectRef<Guarded<Topic>>;
 
-/// The Topics that are due for a pass, as they become so.
 pub(crate) type Triggers = BoxStream<'static, Result<Due, watcher::Error>>;
 
-/// Watches Topics and Clusters, and keeps the cache.
+/// Watches Topics and Clusters, and updates the cache.
 pub(crate) fn triggers(scope: &Scope, mut writer: CacheWriter) -> Triggers {
     let store = writer.cache.store.clone();
     let of_cluster = on_change::<Cluster, Topic>(store, |t| &t.spec.cluster_ref.name);
@@ -34,14 +33,14 @@ pub(crate) fn triggers(scope: &Scope, mut writer: CacheWriter) -> Triggers {
     all.backoff(WatchBackoff::default()).boxed()
 }
 
-/// Takes an event into the cache, and says whom it concerns.
+/// Applies an event to the cache and returns the affected Topics.
 fn due(writer: &mut CacheWriter, event: &Event<Guarded<Topic>>) -> Vec<Due> {
     let before = writer.apply(event);
     let refs =
         |all: Vec<Arc<Guarded<Topic>>>| all.iter().map(|object| Due::from_obj(object)).collect();
     let object = match event {
         Event::Apply(object) => object,
-        // The cache takes the pages of a list when the last one has come.
+        // The cache applies a paginated list only after the last page.
         Event::InitDone => return refs(writer.cache.store.state()),
         Event::Init | Event::InitApply(_) | Event::Delete(_) => return Vec::new(),
     };
@@ -61,7 +60,8 @@ fn due(writer: &mut CacheWriter, event: &Event<Guarded<Topic>>) -> Vec<Due> {
     }
 }
 
-/// Whether an object with the same spec has only got its finalizer, or become ready. The pass that wrote this has planned the next one.
+/// Returns whether the object only gained its finalizer or became ready. The reconcile that wrote
+/// this has already requeued it.
 fn is_own_progress(before: &Topic, now: &Topic) -> bool {
     let is_ready = |topic: &Topic| {
         let status = topic.status.as_ref();
@@ -86,7 +86,7 @@ mod tests {
     use crate::verdict::Verdict;
 
     #[test]
-    fn listed_topics_are_due_when_the_cache_has_them() {
+    fn listed_topics_reconcile_once_cached() {
         let (cache, mut writer) = TopicCache::with_writer();
         for event in [Event::Init, Event::InitApply(Guarded(Ok(topic("lines", "lines"))))] {
             assert!(due(&mut writer, &event).is_empty());
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_topic_gets_one_pass_and_each_later_change_another() {
+    fn reconciles_once_on_creation_and_once_per_change() {
         let (_, mut writer) = TopicCache::with_writer();
         let mut passes = |object: &Topic| -> Vec<String> {
             let due = due(&mut writer, &Event::Apply(Guarded(Ok(object.clone()))));

@@ -1,4 +1,4 @@
-//! A topic whose cluster is not ready: it is changed as far as the brokers can, and the rest waits for the cluster.
+//! Handles topics of an unready cluster. Changes that the brokers cannot apply yet are deferred.
 
 use crds::{Reason, Topic};
 
@@ -6,8 +6,8 @@ use super::Seen;
 use crate::kafka::KafkaFailure;
 use crate::references::{self, ClusterFound};
 
-/// What came of a pass. While the cluster is not ready, brokers that are silent or cannot do something are no reason for a person
-/// to act on the topic: they may be able to once the cluster is ready.
+/// Classifies a reconcile result. Broker failures do not stall the topic while the cluster is
+/// unready, because they may be transient.
 pub(super) fn judge(
     object: &Topic,
     cluster: &ClusterFound,
@@ -26,7 +26,7 @@ pub(super) fn judge(
     }
 }
 
-/// Whether it is the brokers that stand in the way, and not the spec.
+/// Returns whether the brokers, rather than the spec, caused the failure.
 fn is_of_brokers(reason: Reason) -> bool {
     matches!(
         reason,
@@ -40,7 +40,7 @@ mod tests {
     use crate::verdict::Verdict;
 
     #[test]
-    fn what_brokers_cannot_do_waits_for_their_cluster() {
+    fn broker_failures_wait_for_ready_cluster() {
         let topic: Topic = serde_json::from_value(serde_json::json!({
             "apiVersion": crds::API_VERSION, "kind": "Topic", "metadata": {"name": "lines"},
             "spec": {"clusterRef": {"name": "demo"}}}))

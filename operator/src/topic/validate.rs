@@ -1,4 +1,4 @@
-//! Step two, pure: whether the topic can be had at all.
+//! Step 2 (pure): validates the Topic.
 
 use crds::topic::cluster_topic_config;
 use crds::{DeletionPolicy, Reason, Topic};
@@ -7,7 +7,7 @@ use super::dereference::Found;
 use crate::references::{ClusterFound, cluster_ready, cluster_there};
 use crate::verdict::{self, Verdict};
 
-/// Whether deleting the object must first do something in Kafka.
+/// Returns whether deleting the object requires cleanup in Kafka.
 pub(crate) fn needs_finalizer(object: &Topic) -> bool {
     object.spec.deletion_policy == DeletionPolicy::Delete
         && cluster_topic_config(object.kafka_name()).is_none()
@@ -51,9 +51,10 @@ pub(crate) fn validate<'a>(object: &Topic, found: &'a Found) -> Result<&'a Clust
     if goes_on(object, cluster) { Ok(cluster) } else { cluster_ready(object, Some(cluster), name) }
 }
 
-/// Whether a topic is made or changed before the cluster is ready. A broker that serves is enough for that, and the cluster may wait for
-/// just that: a broker cannot be removed while a topic needs it for its replicas, nor restart while `min.insync.replicas` needs it. A
-/// topic that is as the spec asks waits, so that brokers that restart are not asked about each.
+/// Returns whether to create or alter a topic before its cluster is ready. One serving broker
+/// suffices, and the cluster may depend on the change: a topic's replicas can block a broker's
+/// removal, and `min.insync.replicas` its restart. Up-to-date topics wait, to avoid loading
+/// restarting brokers.
 fn goes_on(object: &Topic, cluster: &ClusterFound) -> bool {
     let status = object.status.as_ref();
     let conditions = status.map(|status| status.conditions.as_slice()).unwrap_or_default();
@@ -100,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn a_good_topic_of_a_ready_cluster_passes() {
+    fn accepts_valid_topic_of_ready_cluster() {
         assert_eq!(
             reason(&topic(serde_json::json!({"clusterRef": {"name": "demo"}})), &found(true)),
             None
@@ -108,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn each_thing_in_the_way_has_its_reason() {
+    fn reports_a_reason_for_each_blocker() {
         let good = topic(serde_json::json!({"clusterRef": {"name": "demo"}}));
         assert_eq!(reason(&good, &found(false)), Some(Reason::ClusterNotReady));
         assert_eq!(
@@ -126,13 +127,13 @@ mod tests {
     }
 
     #[test]
-    fn what_an_existing_topic_lacks_does_not_wait_for_a_ready_cluster() {
+    fn alters_existing_topic_before_cluster_is_ready() {
         let mut lines = topic(serde_json::json!({"clusterRef": {"name": "demo"}, "replicas": 2}));
         assert_eq!(reason(&lines, &found(false)), Some(Reason::ClusterNotReady));
         let mut serves = found(false);
         serves.cluster.as_mut().unwrap().serves = true;
         assert_eq!(reason(&lines, &serves), None, "one of its brokers is offline");
-        // It may be there without having been seen yet.
+        // The topic may exist without having been observed yet.
         let mut stalled = found(false);
         stalled.cluster.as_mut().unwrap().stalled = true;
         assert_eq!(reason(&lines, &stalled), None);
@@ -144,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn the_clusters_own_topics_are_refused_and_outlive_their_objects() {
+    fn internal_topics_are_rejected_and_never_deleted() {
         for (name, config) in crds::topic::CLUSTER_TOPICS {
             let own = topic(serde_json::json!({
                 "clusterRef": {"name": "demo"}, "topicName": name, "deletionPolicy": "delete"}));

@@ -1,4 +1,4 @@
-//! Step four: the Secret reaches the API server, and the changes reach the brokers.
+//! Step 4: writes the Secret and applies the changes to the brokers.
 
 use client::ClientSecurity;
 use crds::Reason;
@@ -21,7 +21,7 @@ use crate::fail_point::Moment;
 use crate::kafka::KafkaFailure;
 use crate::verdict::Verdict;
 
-/// Also returns what the Secret holds then, if there is one.
+/// Also returns the resulting Secret contents, if any.
 pub(super) async fn apply(
     object: &User,
     wanted: &Wanted<'_>,
@@ -41,13 +41,13 @@ pub(super) async fn apply(
     let build = |held: &Held, before: Option<&Secret>| {
         secret::build(object, wanted, held, &bootstrap, before)
     };
-    // A Secret that is there follows the authority also while no broker answers.
+    // An existing Secret tracks the CA even while the brokers are unreachable.
     let mut stored = None;
     if let Some(before) = &live.secret {
         stored = Some(write(ctx, build(&held, Some(before)), Some(before)).await?);
     }
     let verdict = match change_cluster(object, wanted, Some(&held), ctx).await {
-        // A new Secret starts pods, so it comes after the brokers have its password.
+        // A new Secret lets pods start, so create it only after the brokers have its password.
         Err(verdict) if stored.is_none() => return Ok((verdict, None)),
         Ok(verdict) | Err(verdict) => verdict,
     };
@@ -61,8 +61,8 @@ pub(super) async fn apply(
     Ok((problem.unwrap_or(verdict), Some(held)))
 }
 
-/// What the Secret is to hold, and its address. What cannot be as the spec asks stays as it is, with a verdict that says so: the user's
-/// rights and `ca.crt` must be kept current all the same.
+/// Returns the desired Secret contents and address. Parts that cannot follow the spec stay
+/// unchanged and are reported in a verdict, so that ACLs and `ca.crt` are still updated.
 fn contents(
     object: &User,
     wanted: &Wanted<'_>,
@@ -84,7 +84,7 @@ fn contents(
     Ok((held, bootstrap, problem))
 }
 
-/// A User that has had a Secret has clients that still log in, so its rights follow its spec also without one.
+/// Reconciles ACLs without a Secret, because clients of an earlier Secret can still authenticate.
 async fn keep_rights(object: &User, wanted: &Wanted<'_>, ctx: &Context) {
     let has_clients = object.status.as_ref().is_some_and(|status| status.binding.is_some());
     if has_clients && let Err(verdict) = change_cluster(object, wanted, None, ctx).await {
@@ -106,7 +106,8 @@ async fn write(ctx: &Context, next: Secret, before: Option<&Secret>) -> Result<S
     }
 }
 
-/// `Ok` if the controller has everything by now, and `Ready` if every broker has it. Without `held`, passwords stay as they are.
+/// Returns `Ok` once the controller has all changes, and `Ready` once every broker does. Without
+/// `held`, passwords are unchanged.
 async fn change_cluster(
     object: &User,
     wanted: &Wanted<'_>,
@@ -125,7 +126,7 @@ async fn change_cluster(
     let mut changes = plan::plan(&account, &seen);
     changes.retain(|change| held.is_some() || !matches!(change, Change::DeletePassword(..)));
     if !changes.is_empty() {
-        // An operator that was frozen must not bring back a User that another one has deleted.
+        // A paused operator must not restore a User that another operator has deleted.
         let may_act = ctx.may_act(&object.namespace().unwrap_or_default()).await;
         let may_act = may_act.map_err(|failure| failure.verdict())?;
         may_act.map_err(|why| Verdict::working(Reason::Applying, why))?;

@@ -1,4 +1,4 @@
-//! What the brokers have of a principal, and the orders that change it.
+//! Reads and alters a principal's state on the brokers.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,7 +18,6 @@ use crate::context::Context;
 use crate::kafka::{KafkaFailure, within};
 
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(5);
-/// Most ACLs in one request.
 const ACLS_AT_ONCE: usize = 1000;
 
 /// One principal in one cluster.
@@ -27,10 +26,10 @@ pub(super) struct Brokers<'a> {
     principal: &'a Principal,
 }
 
-/// A login with a user's newest password: brokers show no other way whether they have it.
+/// A test login with the newest password, the only way to check that a broker has it.
 pub(super) struct Trial {
     pub(super) security: ClientSecurity,
-    /// Of the listener for passwords, on every broker's host.
+    /// Port of the password listener on every broker.
     pub(super) port: u16,
 }
 
@@ -122,7 +121,7 @@ impl<'a> Brokers<'a> {
 }
 
 impl Trial {
-    /// Whether the broker accepts the password, or why it does not say.
+    /// Returns whether the broker accepts the password, or why the check failed.
     async fn at(&self, broker: &Node) -> Result<bool, String> {
         let login = async {
             let tcp = TcpStream::connect((broker.host.as_str(), self.port)).await;

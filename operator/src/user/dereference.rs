@@ -1,4 +1,4 @@
-//! Step one: the cluster, its authority, the user's Secret, and the Secret that has its password.
+//! Step 1: fetches the cluster, its CA, the user's Secret and the password Secret.
 
 use crds::cluster::resource::Cluster;
 use crds::user::resource::User;
@@ -10,32 +10,30 @@ use crate::api::{self, ApiFailure};
 use crate::context::Context;
 use crate::pki::authority::{Authority, TRUSTED_KEY};
 
-/// What is there.
 #[derive(Default)]
 pub(super) struct Live {
     /// Whether the Cluster is in a namespace that this operator does not watch.
     pub(super) is_out_of_reach: bool,
     pub(super) cluster: Option<Cluster>,
     pub(super) authority: Option<Authority>,
-    /// The Secret of the User's name, whoever owns it.
+    /// The Secret with the User's name, regardless of owner.
     pub(super) secret: Option<Secret>,
-    /// What the Secret that `passwordSecret` names has for a password.
+    /// The password from `passwordSecret`.
     pub(super) given_password: Option<String>,
     pub(super) trust: Trust,
 }
 
-/// Who has signed the certificate of the user's listener.
+/// Issuer of the certificate of the user's listener.
 #[derive(Default)]
 pub(super) enum Trust {
     #[default]
     Authority,
     /// The `ca.crt` of the listener's own Secret.
     Other(String),
-    /// That Secret has none.
+    /// The listener's Secret has no `ca.crt`.
     Public,
 }
 
-/// The namespace of a User's Cluster.
 pub(crate) fn cluster_namespace(object: &User) -> String {
     object.spec.cluster_ref.namespace.clone().or_else(|| object.namespace()).unwrap_or_default()
 }

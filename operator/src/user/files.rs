@@ -1,4 +1,4 @@
-//! Pure: the keys of a user's Secret, each in the form in which some client wants it.
+//! Renders the keys of a user's Secret in each client's format. Pure.
 
 use std::collections::BTreeMap;
 
@@ -16,14 +16,14 @@ use crate::kafka::{OPERATOR_NAME, client_properties};
 use crate::pki::authority::{CERTIFICATE_KEY, PRIVATE_KEY, TRUSTED_KEY};
 use crate::properties;
 
-/// Where files that name other files expect the Secret to be mounted.
+/// Mount path of the Secret, as referenced by the generated files.
 pub(super) const FOLDER: &str = "/etc/vltava-user";
-/// The `--command-config` of the operator's workers. It names files, which workers read again when they change.
+/// The `--command-config` of managed workers. Workers reload the files it refers to on change.
 pub(super) const WORKER_FILE: &str = "worker.properties";
-/// The same with a REST API that also takes plain requests. It is another file, so that workers restart to change over, and none finds
-/// a file that the kubelet has yet to refresh.
+/// Variant whose REST API also accepts plaintext. A separate file makes workers restart to switch
+/// modes, and prevents them from reading content that the kubelet has not refreshed yet.
 pub(super) const OPTIONAL_WORKER_FILE: &str = "worker-optional.properties";
-/// Key and certificate in one file, as Kafka wants a key store in PEM.
+/// Key and certificate in one file, as Kafka requires for a PEM key store.
 const KEY_STORE: &str = "keystore.pem";
 
 /// The principal of a certificate is its common name.
@@ -90,7 +90,7 @@ pub(super) fn of(object: &User, wanted: &Wanted<'_>, proof: &Proof, bootstrap: &
     files
 }
 
-/// The files of Java clients, of Spring and of librdkafka, from their keys for the login.
+/// Renders the Java, Spring and librdkafka config files from their authentication properties.
 fn configurations(mut java: Properties, mut librdkafka: Properties, bootstrap: &str) -> Files {
     let prefixed = |(key, value): (&String, &String)| {
         (format!("spring.kafka.properties.{key}"), value.clone())
@@ -107,7 +107,6 @@ fn configurations(mut java: Properties, mut librdkafka: Properties, bootstrap: &
     ])
 }
 
-/// Kafka's keys for a login with a password.
 pub(super) fn with_password(trusted: &str, hash: Hash, user: &str, password: &str) -> Properties {
     pairs(&[
         (PROTOCOL, "SASL_SSL"),

@@ -1,4 +1,4 @@
-//! Pure: what a user's Secret holds next.
+//! Computes the next contents of a user's Secret. Pure.
 
 use crds::Reason;
 use crds::user::resource::{ROTATE, User};
@@ -15,12 +15,12 @@ use crate::verdict::Verdict;
 
 const DEFAULT_OVERLAP_S: i32 = 86_400;
 
-/// What a user proves itself with, and its history.
+/// A user's credential and its rotation history.
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct Held {
     pub(super) proof: Proof,
     pub(super) issued_at: Timestamp,
-    /// Hash of the value of [`ROTATE`] that was acted upon last.
+    /// Hash of the last handled value of [`ROTATE`].
     pub(super) rotated_for: Option<String>,
 }
 
@@ -42,7 +42,8 @@ impl Held {
         self.password()?.overlap_end
     }
 
-    /// What it is if nothing new can be had: an overlap still ends. `None` if it is of another type of authentication.
+    /// Keeps the credential when no new one can be issued, but still expires the overlap. Returns
+    /// `None` if the authentication type differs.
     pub(super) fn unchanged(mut self, wanted: &Wanted<'_>, now: Timestamp) -> Option<Self> {
         if let Proof::Password(password) = &mut self.proof {
             password.end_overlap(now);
@@ -50,7 +51,7 @@ impl Held {
         (self.password().is_some() == wanted.hash.is_some()).then_some(self)
     }
 
-    /// Gives clients the next password, which all brokers accept. Returns whether there was one.
+    /// Publishes the next password once all brokers accept it. Returns whether there was one.
     pub(super) fn publish(&mut self, object: &User, now: Timestamp) -> bool {
         let Proof::Password(password) = &mut self.proof else { return false };
         let is_new = password.publish(latest_overlap_end(object, now));
@@ -61,14 +62,14 @@ impl Held {
     }
 }
 
-/// When an overlap ends that begins now.
+/// Returns the end of an overlap that starts now.
 fn latest_overlap_end(object: &User, now: Timestamp) -> Timestamp {
     let overlap = object.spec.rotation.as_ref().and_then(|rotation| rotation.overlap_seconds);
     let overlap = SignedDuration::from_secs(overlap.unwrap_or(DEFAULT_OVERLAP_S).into());
     now.checked_add(overlap).unwrap_or(now)
 }
 
-/// `given` is what the Secret that `passwordSecret` names has.
+/// `given` is the password from `passwordSecret`.
 pub(super) fn next(
     object: &User,
     wanted: &Wanted<'_>,

@@ -1,7 +1,8 @@
-//! `User`: a Secret for its clients, and exactly its ACLs, credentials and quotas in the cluster. Drift is put right.
+//! The `User` controller. Maintains a client Secret and the user's exact ACLs, credentials and
+//! quotas, and corrects drift.
 //!
-//! [`held`] and [`password`] decide what the Secret holds; [`plan`] compares the cluster with that and with the spec. [`worker`] is the
-//! User that the operator makes for its own workers.
+//! [`held`] and [`password`] compute the Secret's contents. [`plan`] compares the cluster with
+//! those and the spec. [`worker`] manages the Users of the operator's workers.
 
 mod apply;
 mod brokers;
@@ -34,13 +35,13 @@ use crate::verdict::{self, Verdict};
 
 reconciled!(User, UserStatus, user);
 
-/// When to compare a ready user with its spec again; a fifth more or less, so that users do not all come at once.
+/// Resync interval of a ready user, with 20% jitter to spread the load.
 const RESYNC: Duration = Duration::from_secs(60);
-/// When to look whether all brokers know of a change.
+/// Poll interval while a change propagates to the brokers.
 const APPLYING: Duration = Duration::from_secs(1);
-/// When to try again what waits for a cluster; a change of the cluster comes by itself.
+/// Retry interval while waiting for a cluster. Cluster changes also trigger a reconcile.
 const POLL: Duration = Duration::from_secs(5);
-/// When to try again what needs a person, who may change something that sends no event.
+/// Retry interval while stalled, in case the fix produces no watch event.
 const STALLED: Duration = Duration::from_secs(15);
 
 async fn reconcile(object: &User, ctx: &Context) -> Result<Outcome<UserStatus>, ApiFailure> {

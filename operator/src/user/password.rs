@@ -1,36 +1,37 @@
 //! Pure: a user's password and its rotation.
 //!
-//! Everything is kept in the user's Secret and written there before the brokers get it, so the operator may end at any step:
-//! 1. The Secret gets the next password beside the one that clients use.
-//! 2. The brokers get the present one as the previous, and then the next one.
-//! 3. Once all brokers accept the next one, it becomes the one that clients use, and the overlap begins.
-//! 4. The Secret notes the end of the overlap, and then the brokers lose the previous one.
+//! All state is written to the user's Secret before it is sent to the brokers, so the operator can
+//! crash at any step:
+//! 1. The next password is added to the Secret alongside the current one.
+//! 2. The brokers store the current password as the previous one, then store the next one.
+//! 3. Once all brokers accept the next one, it becomes the one that clients use, and the overlap
+//!    begins.
+//! 4. The Secret records the end of the overlap, then the brokers delete the previous password.
 
 use std::fmt::Write as _;
 
 use k8s_openapi::jiff::Timestamp;
 use ring::rand::{SecureRandom as _, SystemRandom};
 
-/// Random bytes in a password that the operator makes up.
 const RANDOM_BYTES: usize = 24;
 const MAX_BYTES: usize = 1024;
 
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct Password {
-    /// The one that clients use.
+    /// The password that clients use.
     pub(super) current: String,
-    /// The one that they will use once all brokers accept it.
+    /// Replaces `current` once all brokers accept it.
     pub(super) next: Option<String>,
-    /// Until when the one before `current` works.
+    /// Expiry of the previous password.
     pub(super) overlap_end: Option<Timestamp>,
 }
 
-/// What the brokers should accept beside [`Password::newest`].
+/// The password that brokers should accept in addition to [`Password::newest`].
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Previous<'a> {
     Nothing,
     This(&'a str),
-    /// The one that they have. The Secret does not keep it.
+    /// Keep the brokers' existing credential, which the Secret does not store.
     Unchanged,
 }
 
@@ -51,12 +52,13 @@ impl Password {
         }
     }
 
-    /// Whether no rotation is under way.
+    /// Returns whether no rotation is in progress.
     pub(super) fn is_stable(&self) -> bool {
         self.next.is_none() && self.overlap_end.is_none()
     }
 
-    /// Step 1, unless that is the newest password already. It ends the overlap of an earlier rotation.
+    /// Step 1, unless that is the newest password already. It ends the overlap of an earlier
+    /// rotation.
     pub(super) fn change_to(&mut self, next: &str) {
         if self.newest() != next {
             (self.next, self.overlap_end) = (Some(next.to_owned()), None);
@@ -70,13 +72,13 @@ impl Password {
         true
     }
 
-    /// Step 4, if it is time.
+    /// Step 4, once the overlap has expired.
     pub(super) fn end_overlap(&mut self, now: Timestamp) {
         self.overlap_end.take_if(|end| *end <= now);
     }
 }
 
-/// `None` if the system has no random numbers.
+/// Generates a password. Returns `None` if the system RNG fails.
 pub(super) fn generate() -> Option<String> {
     let mut bytes = [0; RANDOM_BYTES];
     SystemRandom::new().fill(&mut bytes).ok()?;
@@ -86,7 +88,8 @@ pub(super) fn generate() -> Option<String> {
     }))
 }
 
-/// Whether every client reads a password alike from its file: they differ in encodings, and in what they trim.
+/// Returns whether all clients parse the password identically, despite differences in encoding and
+/// trimming.
 pub(super) fn is_portable(password: &str) -> bool {
     (1..=MAX_BYTES).contains(&password.len())
         && password.trim() == password

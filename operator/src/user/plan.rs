@@ -1,4 +1,4 @@
-//! Step three, pure: the changes that give a principal exactly what it should have. Those that give come before those that take.
+//! Step 3 (pure): plans the changes to a principal. Grants precede revocations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,7 @@ use security::sasl::scram::Hash;
 
 use super::password::{Password, Previous};
 
-/// What the cluster should have of a principal. The default is nothing.
+/// Desired state of a principal. Empty by default.
 #[derive(Default)]
 pub(super) struct Account<'a> {
     pub(super) acls: BTreeSet<Acl>,
@@ -16,16 +16,16 @@ pub(super) struct Account<'a> {
     pub(super) password: Option<(Hash, &'a Password)>,
 }
 
-/// What it has.
+/// Observed state of a principal.
 #[derive(Debug, Default)]
 pub(super) struct Seen {
-    /// As each broker that answers knows them.
+    /// ACLs reported by each reachable broker.
     pub(super) acls: Vec<BTreeSet<Acl>>,
     pub(super) quotas: BTreeMap<String, f64>,
     pub(super) credentials: BTreeSet<(Slot, Hash)>,
-    /// Whether the newest password is accepted by a broker and refused by none.
+    /// Whether at least one broker accepts the newest password and none rejects it.
     pub(super) accepts_password: bool,
-    /// A broker that could not be asked, and why.
+    /// An unreachable broker and its error.
     pub(super) silent: Option<String>,
 }
 
@@ -42,10 +42,10 @@ pub(super) enum Slot {
     Newest,
 }
 
-/// One order to the brokers.
+/// A single admin request.
 pub(super) enum Change<'a> {
     CreateAcls(Vec<Acl>),
-    /// `None` takes a quota away.
+    /// `None` removes a quota.
     SetQuotas(BTreeMap<String, Option<f64>>),
     SetPassword(Slot, Hash, &'a str),
     DeletePassword(Slot, Hash),
@@ -68,7 +68,7 @@ pub(super) fn plan<'a>(wanted: &Account<'a>, seen: &Seen) -> Vec<Change<'a>> {
     let mut changes = Vec::new();
     let is_missing = |acl: &&Acl| seen.acls.iter().any(|known| !known.contains(*acl));
     let mut missing: Vec<_> = wanted.acls.iter().filter(is_missing).cloned().collect();
-    // At no moment is a rule that allows there without the rule that limits it.
+    // An allow rule must never exist without the deny rule that limits it.
     missing.sort_by_key(|acl| acl.permission == Permission::Allow);
     changes.extend((!missing.is_empty()).then_some(Change::CreateAcls(missing)));
     if wanted.quotas != seen.quotas {
@@ -92,7 +92,8 @@ fn passwords<'a>(wanted: Option<(Hash, &'a Password)>, seen: &Seen) -> Vec<Chang
         if password.previous() != Previous::Nothing {
             kept.push((Slot::Previous, hash));
         }
-        // A login does not show which of the two credentials has accepted it, so the one that stays is set before the other goes.
+        // A login does not reveal which credential matched, so set the current one before deleting
+        // the previous one.
         let loses_previous = password.previous() == Previous::Nothing && seen.has(Slot::Previous);
         if !seen.accepts_password || loses_previous {
             if let Previous::This(previous) = password.previous() {

@@ -1,4 +1,5 @@
-//! Takes away what a User has got. It has the finalizer from before it gets anything until it has nothing.
+//! Revokes a User's access. The finalizer is present from before the first grant until everything
+//! is revoked.
 
 use crds::Reason;
 use crds::user::resource::User;
@@ -14,7 +15,7 @@ use crate::finalizer;
 use crate::kafka::KafkaFailure;
 use crate::verdict::Verdict;
 
-/// For a User that is being deleted. Returns what it waits for.
+/// Revokes a deleted User. Returns the reason to wait, if any.
 pub(super) async fn deleted(
     object: &User,
     live: &Live,
@@ -26,7 +27,7 @@ pub(super) async fn deleted(
     withdrawn(object, live, ctx).await
 }
 
-/// For a User that the cluster may not have any more. Returns what it waits for.
+/// Revokes a User that the cluster no longer allows. Returns the reason to wait, if any.
 pub(super) async fn withdrawn(
     object: &User,
     live: &Live,
@@ -35,7 +36,7 @@ pub(super) async fn withdrawn(
     if !finalizer::has(object) {
         return Ok(None);
     }
-    // Brokers that ask for no login manage no ACLs.
+    // Brokers without authentication do not manage ACLs.
     let cluster = live.cluster.as_ref().filter(|cluster| {
         let is_open = validate::security_of(cluster).is_none() && validate::stays_open(cluster);
         !api::is_deleted(*cluster) && !is_open
@@ -60,7 +61,7 @@ pub(super) async fn withdrawn(
     Ok(None)
 }
 
-/// Returns whether the brokers had nothing of the principal any more.
+/// Returns whether the principal was already fully removed.
 async fn empty(brokers: &Brokers<'_>) -> Result<bool, KafkaFailure> {
     let changes = plan::plan(&Account::default(), &brokers.look(None).await?);
     for change in &changes {

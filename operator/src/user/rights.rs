@@ -1,4 +1,4 @@
-//! Pure: rights in short form, as entries of `spec.acls`, and as the brokers keep them.
+//! Converts permissions between shorthand, `spec.acls` entries and broker ACLs. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,19 +21,19 @@ const MAX_NAME_BYTES: usize = 249;
 pub(crate) struct Rights(BTreeSet<(AclResourceType, String, AclOperation)>);
 
 impl Rights {
-    /// What all workers need: their REST API reads the ACLs of its callers.
+    /// Returns the base permissions of workers, whose REST API reads its callers' ACLs.
     pub(crate) fn of_workers() -> Self {
         Self([(AclResourceType::Cluster, CLUSTER.to_owned(), AclOperation::Describe)].into())
     }
 
-    /// Adds rights. A name that no resource can have gets none, so that it cannot make a User invalid.
+    /// Adds permissions. Ignores invalid resource names, which would make the User invalid.
     pub(crate) fn allow(&mut self, of: AclResourceType, name: &str, operations: &[AclOperation]) {
         if !name.is_empty() && name.trim_end_matches('*').len() <= MAX_NAME_BYTES {
             self.0.extend(operations.iter().map(|operation| (of, name.to_owned(), *operation)));
         }
     }
 
-    /// Adds what a field `access` gives.
+    /// Adds the permissions of an `access` field.
     pub(crate) fn add_access(&mut self, access: Option<&Access>) {
         let Some(access) = access else { return };
         for topic in &access.reads {
@@ -55,12 +55,12 @@ impl Rights {
         self.0.is_superset(&other.0)
     }
 
-    /// Those that `other` has too.
+    /// Returns the intersection with `other`.
     pub(crate) fn within(&self, other: &Self) -> Self {
         Self(&self.0 & &other.0)
     }
 
-    /// As entries of `spec.acls`, one for each resource.
+    /// Converts to `spec.acls` entries, one per resource.
     pub(crate) fn entries(&self) -> Vec<Acl> {
         let mut resources = BTreeMap::<_, Vec<_>>::new();
         for (of, name, operation) in &self.0 {

@@ -1,4 +1,4 @@
-//! Pure: a user's Secret, as it is read and as it is written.
+//! Parses and builds a user's Secret. Pure.
 
 use std::collections::BTreeMap;
 
@@ -21,10 +21,9 @@ use crate::verdict::Verdict;
 
 pub(super) const PASSWORD: &str = "password";
 pub(super) const BOOTSTRAP: &str = "bootstrap.servers";
-/// There only until all brokers accept it.
+/// Present only until all brokers accept the password.
 const NEXT_PASSWORD: &str = "next-password";
 
-/// Annotations.
 const ISSUED_AT: &str = "vltava.dev/issued-at";
 const ROTATED_FOR: &str = "vltava.dev/rotated-for";
 const OVERLAP_END: &str = "vltava.dev/previous-valid-until";
@@ -33,7 +32,7 @@ pub(super) fn text(secret: &Secret, key: &str) -> Option<String> {
     secret_text(secret, key).map(str::to_owned)
 }
 
-/// Why the Secret of the User's name is not the User's.
+/// Returns a verdict if the User does not own the Secret with its name.
 pub(super) fn refusal(object: &User, secret: &Secret) -> Option<Verdict> {
     let (name, owners) = (object.name_any(), secret.owner_references());
     if owners.iter().any(|owner| Some(&owner.uid) == object.metadata.uid.as_ref()) {
@@ -49,7 +48,7 @@ pub(super) fn refusal(object: &User, secret: &Secret) -> Option<Verdict> {
     Some(Verdict::stalled(Reason::Conflict, text))
 }
 
-/// `None` if somebody has taken the password or the key away.
+/// Returns `None` if the password or key has been removed.
 pub(super) fn read(secret: &Secret) -> Option<Held> {
     let annotations = secret.annotations();
     let time = |key: &str| annotations.get(key)?.parse::<Timestamp>().ok();
@@ -67,7 +66,7 @@ pub(super) fn read(secret: &Secret) -> Option<Held> {
     Some(Held { proof, issued_at, rotated_for: annotations.get(ROTATED_FOR).cloned() })
 }
 
-/// The Secret as it should be. Other people's labels and annotations stay.
+/// Builds the desired Secret, preserving third-party labels and annotations.
 pub(super) fn build(
     object: &User,
     wanted: &Wanted<'_>,

@@ -1,4 +1,4 @@
-//! Step two, pure: who the user is and how it logs in, or why the cluster cannot have it.
+//! Step 2 (pure): validates the User and resolves its principal and authentication method.
 
 use crds::Reason;
 use crds::cluster::resource::Cluster;
@@ -32,13 +32,14 @@ pub(super) struct Wanted<'a> {
 }
 
 pub(super) enum Refusal {
-    /// The Cluster does not let this namespace have users: what the User has got is taken away.
+    /// The Cluster does not allow users from this namespace. Existing access is revoked.
     NotGranted(Verdict),
     Other(Verdict),
 }
 
-/// Names of objects and namespaces have no capital, `*`, `:`, `#` or `/`. So no two Users of a cluster have the same principal, and none
-/// has that of anonymous clients, of brokers, of the operator or of a previous password.
+/// Returns the User's principal. Object and namespace names cannot contain uppercase, `*`, `:`, `#`
+/// or `/`, so it cannot collide with another User, anonymous clients, brokers, the operator or a
+/// previous password.
 pub(super) fn principal(object: &User) -> Principal {
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     if cluster_namespace(object) == namespace {
@@ -48,7 +49,7 @@ pub(super) fn principal(object: &User) -> Principal {
     }
 }
 
-/// What all brokers have reached, if they ask for logins.
+/// Returns the security status that all brokers have reached, if authentication is enabled.
 pub(super) fn security_of(cluster: &Cluster) -> Option<&SecurityStatus> {
     let security = cluster.status.as_ref()?.security.as_ref();
     security.filter(|security| security.mode != SecurityMode::Disabled)
@@ -88,7 +89,7 @@ pub(super) fn validate<'a>(object: &User, live: &'a Live) -> Result<Wanted<'a>, 
     })
 }
 
-/// Whether a cluster that asks for no login will go on so. Without a mode in its spec, a new one does not.
+/// Returns whether authentication will remain disabled. A new cluster enables it by default.
 pub(super) fn stays_open(cluster: &Cluster) -> bool {
     let reached = cluster.status.as_ref().and_then(|status| status.security.as_ref());
     if reached.is_some_and(|reached| reached.mode == SecurityMode::Disabled) {
@@ -103,7 +104,7 @@ pub(super) fn stays_open(cluster: &Cluster) -> bool {
     }
 }
 
-/// The cluster, if it may have this user. Another namespace does not learn whether it exists.
+/// Returns the cluster if it allows this user, without revealing its existence to other namespaces.
 fn granted<'a>(object: &User, live: &'a Live) -> Result<&'a Cluster, Refusal> {
     let (name, home) = (&object.spec.cluster_ref.name, cluster_namespace(object));
     let namespace = object.namespace().unwrap_or_default();
@@ -132,7 +133,8 @@ fn granted<'a>(object: &User, live: &'a Live) -> Result<&'a Cluster, Refusal> {
 }
 
 impl Wanted<'_> {
-    /// The address of a listener that takes this user's logins; by default, of the one inside Kubernetes.
+    /// Returns the address of a listener that can authenticate this user, by default the internal
+    /// one.
     pub(super) fn bootstrap(&self, listener: Option<&str>) -> Result<&str, Verdict> {
         let (needed, default) = match self.hash {
             Some(_) => (ListenerAuthentication::Scram, SCRAM_LISTENER),

@@ -1,4 +1,4 @@
-//! What is done about one claim that the API server does not let the operator change.
+//! Handles a claim whose update the API server rejects.
 
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt as _;
@@ -7,8 +7,8 @@ use super::has_volume;
 use crate::api::{self, ApiFailure};
 use crate::context::Context;
 
-/// Does what can be done about a claim that is there and cannot become the one that is wanted. One that is deleted for that is made anew by a
-/// later pass, once it is gone.
+/// Corrects a claim that cannot be updated, where possible. A later reconcile recreates a deleted
+/// claim.
 pub(crate) async fn correct(
     ctx: &Context,
     manager: &str,
@@ -40,11 +40,11 @@ async fn make_anew(
         return Err(refusal);
     }
     tracing::info!(namespace, claim = name, "recreating a changed claim that has no volume");
-    // It may have got its volume in this moment, and then it has changed.
+    // The precondition fails if the claim has just been bound.
     api::delete_unchanged(&ctx.client, there).await
 }
 
-/// The claim that is wanted, in the storage class of the one that is there, if that is another.
+/// Returns the desired claim with the existing storage class, if the classes differ.
 fn in_its_class(
     there: &PersistentVolumeClaim,
     wanted: &PersistentVolumeClaim,

@@ -1,7 +1,7 @@
-//! Claims of volumes that are there and are not as they are wanted.
+//! Handles existing volume claims that differ from the desired state.
 //!
-//! Kubernetes lets nobody change the storage class of a claim, nor its size before it has a volume. A claim without a volume has nothing to
-//! lose, and is made anew, so that a mistake can be corrected. A volume stays in its storage class.
+//! A claim's storage class is immutable, as is its size until it is bound. An unbound claim holds
+//! no data, so it is recreated to correct a mistake. A bound claim keeps its storage class.
 
 mod correct;
 mod workers;
@@ -11,8 +11,7 @@ use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 pub(crate) use correct::correct;
 pub(crate) use workers::{Existing, apply};
 
-/// Whether a claim has a volume, or had one, or is for one that a person names in it: by its name or labels, or by the snapshot from which it
-/// is made.
+/// Returns whether a claim is or was bound, or selects a volume by name, labels or snapshot.
 pub(crate) fn has_volume(claim: &PersistentVolumeClaim) -> bool {
     let phase = claim.status.as_ref().and_then(|status| status.phase.as_deref());
     let is_named = claim.spec.as_ref().is_some_and(|spec| {
@@ -24,7 +23,7 @@ pub(crate) fn has_volume(claim: &PersistentVolumeClaim) -> bool {
     phase != Some("Pending") || is_named
 }
 
-/// How many of the claims have a volume, as a status has it: `None` if none has.
+/// Counts the claims with a volume for the status. Returns `None` for zero.
 pub(crate) fn count(claims: &[PersistentVolumeClaim]) -> Option<i32> {
     let volumes = claims.iter().filter(|claim| has_volume(claim)).count();
     i32::try_from(volumes).ok().filter(|volumes| *volumes > 0)

@@ -1,5 +1,5 @@
-//! The claims of workers' volumes, and the StatefulSet of the workers. It makes a claim that is missing, by volume templates that Kubernetes
-//! lets nobody change. So, where these are as a claim must not be any more, first the StatefulSet is made anew, and then the claim.
+//! Applies the workers' claims and StatefulSet. A StatefulSet creates missing claims from immutable
+//! templates, so if those are outdated it must be recreated before the claim.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
@@ -10,27 +10,25 @@ use crate::api::{self, ApiFailure};
 use crate::context::Context;
 use crate::workload::{Quantities, same_quantities};
 
-/// What there is of a group of workers.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Existing<'a> {
     pub(crate) set: Option<&'a StatefulSet>,
-    /// Also those of workers that were scaled away.
+    /// Includes claims left by a scale-down.
     pub(crate) claims: &'a [PersistentVolumeClaim],
 }
 
-/// What is done about a claim that could not be applied.
+/// Action for a claim that could not be applied.
 enum Remedy<'a> {
     /// Nothing can be done.
     Report,
-    /// The StatefulSet is on its way out.
+    /// The StatefulSet is terminating.
     Wait,
-    /// The StatefulSet has to go first.
+    /// The StatefulSet must be deleted first.
     DeleteSet(&'a StatefulSet),
-    /// See [`correct`].
     Correct(&'a PersistentVolumeClaim),
 }
 
-/// Applies the claims, then the StatefulSet. Gives what the API server made of the StatefulSet, and why a claim could not be applied.
+/// Applies the claims, then the StatefulSet. Returns the resulting StatefulSet and any claim error.
 pub(crate) async fn apply(
     ctx: &Context,
     manager: &str,
@@ -52,14 +50,14 @@ pub(crate) async fn apply(
         refused = refused.or(result.err());
     }
     if let Some(going) = existing.set.filter(|set| api::is_deleted(*set)) {
-        // What is applied now could make the next one, with the volume templates of this one.
+        // Applying now could recreate the StatefulSet with the old claim templates.
         return Ok((going.clone(), refused));
     }
-    // A volume that cannot grow must not keep back a change of the pods, so it is reported after them.
+    // A failed volume expansion must not block pod changes, so report it afterwards.
     Ok((api::apply(&ctx.client, manager, set).await?, refused))
 }
 
-/// Its pods and claims stay, for the next one: a claim may have got its volume in this moment.
+/// Deletes the StatefulSet but orphans its pods and claims, as a claim may have just been bound.
 async fn delete_set(
     ctx: &Context,
     set: &StatefulSet,
@@ -88,14 +86,14 @@ impl<'a> Existing<'a> {
         match self.set.filter(|set| !makes(set, wanted)) {
             None => Remedy::Correct(there),
             Some(set) if api::is_deleted(set) => Remedy::Wait,
-            // The pods of the others may run.
+            // Pods with bound claims may be running.
             Some(_) if self.claims.iter().any(has_volume) => Remedy::Report,
             Some(set) => Remedy::DeleteSet(set),
         }
     }
 }
 
-/// Whether the StatefulSet would make the claim as it is wanted.
+/// Returns whether the StatefulSet's template matches the desired claim.
 fn makes(set: &StatefulSet, wanted: &PersistentVolumeClaim) -> bool {
     let templates = set.spec.as_ref().and_then(|spec| spec.volume_claim_templates.as_ref());
     let mut templates = templates.into_iter().flatten();

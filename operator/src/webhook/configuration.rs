@@ -1,5 +1,5 @@
-//! What the API server is told: to ask about the pods of our brokers and edits of our Clusters, where, and whom to trust. The
-//! leader keeps it so as Clusters come and go, and renews the certificate.
+//! Registers the webhooks for broker evictions and Cluster edits. The leader updates them as
+//! Clusters are created and deleted, and renews the certificate.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -21,17 +21,16 @@ use crate::api::ApiFailure;
 use crate::guarded::Guarded;
 use crate::pki::{self, Material, Serving};
 
-/// The field manager, which has this name since evictions were all that was asked about.
+/// Field manager. The name dates from when eviction was the only webhook.
 const MANAGER: &str = "vltava-operator-eviction";
-/// How often Clusters are compared with what the API server was told.
+/// Interval for comparing Clusters with the applied configuration.
 const TICK: Duration = Duration::from_secs(2);
-/// How often it is told again although nothing changed, and the certificate is looked at: somebody may have changed it.
+/// Interval for reapplying the configuration and checking the certificate, to correct drift.
 const AGAIN: Duration = Duration::from_secs(300);
-/// How long the API server waits for a ruling, and for a forecast, which people wait for too.
+/// Timeouts of the eviction webhook and of the preview webhook, which blocks the user.
 const RULING_TIMEOUT_S: i32 = 10;
 const FORECAST_TIMEOUT_S: i32 = 5;
 
-/// Where the pieces are.
 #[derive(Clone, Debug)]
 pub(crate) struct Place {
     pub(crate) namespace: String,
@@ -45,7 +44,7 @@ impl Place {
     }
 }
 
-/// Keeps the configuration and the certificate as they must be, until the task is dropped.
+/// Reconciles the configuration and the certificate until the task is dropped.
 pub(crate) async fn keep(
     client: Client,
     place: Place,
@@ -103,7 +102,8 @@ async fn tell(
         },
     };
     let Some(material) = made.as_ref().or(current) else { return Ok(()) };
-    // Whom to trust comes before who serves with it; the first time, who serves before who asks.
+    // Publish the CA bundle before serving a new certificate. On first setup, serve before
+    // registering.
     let configuration = configuration(place, &material.authorities, names);
     if found.is_some() {
         apply(client, &configuration).await?;
@@ -130,7 +130,7 @@ async fn apply(client: &Client, object: &ValidatingWebhookConfiguration) -> Resu
         .map_err(|e| ApiFailure::new(format!("apply ValidatingWebhookConfiguration {name}"), e))
 }
 
-/// The object. Without Clusters there is nothing to ask about.
+/// Builds the configuration. No webhooks are needed without Clusters.
 fn configuration(
     place: &Place,
     authorities: &str,
@@ -143,7 +143,7 @@ fn configuration(
     object
 }
 
-/// No answer is a no. It concerns the pods that the condition names, and no others.
+/// Fails closed, but only for pods that match the condition.
 fn eviction(place: &Place, authorities: &str, clusters: &BTreeSet<String>) -> ValidatingWebhook {
     ValidatingWebhook {
         name: "eviction.vltava.dev".to_owned(),
@@ -156,7 +156,7 @@ fn eviction(place: &Place, authorities: &str, clusters: &BTreeSet<String>) -> Va
     }
 }
 
-/// No answer says nothing, and holds nothing up. Metadata and status are no edit.
+/// Fails open. Ignores changes to metadata and status.
 fn edit(place: &Place, authorities: &str, clusters: &BTreeSet<String>) -> ValidatingWebhook {
     let edited = "object.spec != oldObject.spec".to_owned();
     ValidatingWebhook {
@@ -173,7 +173,6 @@ fn edit(place: &Place, authorities: &str, clusters: &BTreeSet<String>) -> Valida
     }
 }
 
-/// Where to ask, and whom to trust.
 fn asking(place: &Place, authorities: &str, path: &str) -> ValidatingWebhook {
     ValidatingWebhook {
         admission_review_versions: vec!["v1".to_owned()],
@@ -206,12 +205,12 @@ fn match_condition(name: &str, expression: String) -> MatchCondition {
     MatchCondition { name: name.to_owned(), expression }
 }
 
-/// Whether a pod has the name of a broker of one of these: `<cluster>-<node id>-0`. A CEL expression.
+/// Returns a CEL expression matching these clusters' broker pods: `<cluster>-<node id>-0`.
 fn broker_of(clusters: &BTreeSet<String>) -> String {
     matches(clusters, "-[0-9]+-0")
 }
 
-/// Whether a Cluster is one of these. A CEL expression.
+/// Returns a CEL expression matching these Clusters.
 fn one_of(clusters: &BTreeSet<String>) -> String {
     matches(clusters, "")
 }
@@ -230,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn only_brokers_of_clusters_that_are_there_are_asked_about() {
+    fn matches_only_brokers_of_existing_clusters() {
         let none = configuration(&place(), "ca", &BTreeSet::new());
         assert_eq!(none.webhooks, None);
         let clusters = BTreeSet::from(["shop/demo".to_owned(), "other/a.b".to_owned()]);
@@ -243,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn no_answer_refuses_and_a_dry_run_is_asked_about_too() {
+    fn eviction_webhook_fails_closed_and_covers_dry_runs() {
         let clusters = BTreeSet::from(["shop/demo".to_owned()]);
         let object = configuration(&place(), "ca", &clusters);
         let webhook = &object.webhooks.unwrap()[0];
@@ -255,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn an_edit_is_asked_about_and_never_held_up() {
+    fn edit_webhook_fails_open() {
         let clusters = BTreeSet::from(["shop/demo".to_owned()]);
         let object = configuration(&place(), "ca", &clusters);
         let webhook = &object.webhooks.unwrap()[1];

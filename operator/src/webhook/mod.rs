@@ -1,8 +1,8 @@
-//! What the API server asks the operator: over TLS ([`crate::pki`]), in an AdmissionReview ([`review`]), on a port that every
-//! operator serves, leading or not ([`server`]). That it asks, and about what, the leader keeps written down
-//! ([`configuration`]).
+//! Admission webhooks. Every operator replica ([`server`]) serves AdmissionReviews ([`review`])
+//! over TLS ([`crate::pki`]). The leader registers the webhooks ([`configuration`]).
 //!
-//! Two questions: may this pod be evicted ([`crate::eviction`]), and what would this edit do ([`crate::preview`]).
+//! One webhook guards pod evictions ([`crate::eviction`]), and one previews edits
+//! ([`crate::preview`]).
 
 mod configuration;
 mod review;

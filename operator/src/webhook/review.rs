@@ -1,16 +1,15 @@
-//! The envelope of a question and of its answer: `AdmissionReview` of `admission.k8s.io/v1`, as
-//! <https://kubernetes.io/docs/reference/access-authn-authz/extensible-admission-controllers/> gives it.
+//! `AdmissionReview` of `admission.k8s.io/v1`. See
+//! <https://kubernetes.io/docs/reference/access-authn-authz/extensible-admission-controllers/>.
 
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-/// What the API server sends.
+/// Request body from the API server.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Review {
     pub(crate) request: Request,
 }
 
-/// Its question.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Request {
@@ -21,9 +20,9 @@ pub(crate) struct Request {
     resource: Resource,
     sub_resource: String,
     pub(crate) dry_run: bool,
-    /// The object as it would be; for an eviction, the Eviction.
+    /// The proposed object, or the Eviction.
     pub(crate) object: Value,
-    /// The object as it is.
+    /// The current object.
     pub(crate) old_object: Value,
 }
 
@@ -35,14 +34,13 @@ struct Resource {
 }
 
 impl Request {
-    /// Whether it is about a resource of a group, or a subresource of that.
     pub(crate) fn is_about(&self, group: &str, resource: &str, sub_resource: &str) -> bool {
         self.resource.group == group
             && self.resource.resource == resource
             && self.sub_resource == sub_resource
     }
 
-    /// Yes, and what the person should read who asked for it.
+    /// Allows the request, with warnings for the user.
     pub(crate) fn allow(&self, warnings: &[String]) -> Value {
         let mut response = json!({"uid": self.uid, "allowed": true});
         if !warnings.is_empty() {
@@ -51,7 +49,7 @@ impl Request {
         answer(&response)
     }
 
-    /// No. The code and reason are those of a `metav1.Status`.
+    /// Denies the request with a `metav1.Status` code and reason.
     pub(crate) fn refuse(&self, code: u16, reason: &str, message: &str) -> Value {
         answer(&json!({
             "uid": self.uid,
@@ -78,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn a_question_says_what_it_is_about() {
+    fn request_identifies_its_resource() {
         let request = request();
         assert!(request.is_about("vltava.dev", "clusters", ""));
         assert!(!request.is_about("vltava.dev", "clusters", "status"));
@@ -87,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_names_its_question() {
+    fn response_echoes_request_uid() {
         let request = request();
         let silent = request.allow(&[]);
         assert_eq!(silent["response"], json!({"uid": "u", "allowed": true}));

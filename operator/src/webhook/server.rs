@@ -1,4 +1,4 @@
-//! The port that the API server calls. Every operator serves it, leading or not.
+//! The webhook server, which runs on every operator replica.
 
 use std::io;
 use std::net::SocketAddr;
@@ -23,14 +23,14 @@ use crate::metrics::Metrics;
 use crate::pki::{self, Serving};
 use crate::preview::Previewer;
 
-/// Paths of the questions: whether a pod may be evicted, and what an edit would do.
+/// Paths of the eviction and preview webhooks.
 pub(super) const EVICT: &str = "/evict";
 pub(super) const PREVIEW: &str = "/preview";
-/// How often the certificate is read again while there is none, and afterwards.
+/// Certificate reload intervals before and after the first successful read.
 const FIRST_READ: Duration = Duration::from_secs(2);
 const NEXT_READ: Duration = Duration::from_secs(30);
 
-/// What the clients of the port may take: API servers, which keep connections open for their next questions.
+/// Connection limits. API servers keep their connections alive between requests.
 const LIMITS: Limits = Limits { connections: 256, request_timeout: Duration::from_secs(30) };
 
 /// The webhook cannot be served.
@@ -39,24 +39,20 @@ pub enum ServerError {
     /// The port could not be opened.
     #[error("failed to listen on {address} for admission requests")]
     Listen {
-        /// Where.
+        /// The listen address.
         address: SocketAddr,
-        /// Why.
+        /// The underlying error.
         #[source]
         source: io::Error,
     },
-    /// The HTTP client could not be made.
+    /// The HTTP client could not be created.
     #[error("failed to create the HTTP client")]
     Http(#[from] reqwest::Error),
 }
 
-/// The running server.
 pub(crate) struct WebhookServer {
-    /// Where it listens.
     pub(crate) address: SocketAddr,
-    /// What it serves with.
     pub(crate) serving: Serving,
-    /// Where its pieces are.
     pub(crate) place: Place,
 }
 

@@ -1,7 +1,8 @@
-//! What a StatefulSet that is there already decides: the image of its pods, and its volume templates.
+//! Settings inherited from an existing StatefulSet: the image and volume claim templates.
 //!
-//! A spec that names no image keeps the default that the pods were created with, so that an upgrade of the operator restarts nothing. An
-//! image that a spec has named is no default: once the spec names none any more, it goes. So each StatefulSet says which of the two it has.
+//! Without an image in the spec, pods keep their original default so that an operator upgrade
+//! restarts nothing. An explicit image is dropped once it is removed from the spec. An annotation
+//! on the StatefulSet distinguishes the two cases.
 
 use std::collections::BTreeMap;
 
@@ -9,19 +10,19 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt as _;
 
-/// On a StatefulSet: whether the image of its pods is named in the spec (`spec`) or not (`default`). Older releases did not say it.
+/// StatefulSet annotation with the image's source, `spec` or `default`. Older releases omit it.
 pub(crate) const IMAGE_FROM: &str = "vltava.dev/image-from";
 
-/// The image of a container.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Image {
     pub(crate) name: String,
-    /// Whether the spec names it.
+    /// Whether the image is set in the spec.
     pub(crate) is_named: bool,
 }
 
 impl Image {
-    /// The spec's image; else the default that one of these StatefulSets has already, the first before the others; else the operator's.
+    /// Chooses the spec's image, then the first default among these StatefulSets, then the
+    /// operator's.
     pub(crate) fn choose<'a>(
         spec: Option<&str>,
         live: impl IntoIterator<Item = &'a StatefulSet>,
@@ -34,7 +35,7 @@ impl Image {
         Self { name: kept.unwrap_or(default).to_owned(), is_named: false }
     }
 
-    /// The annotation that says whether the spec names it.
+    /// Returns the annotation that records the image's source.
     pub(crate) fn annotation(&self) -> BTreeMap<String, String> {
         BTreeMap::from([(IMAGE_FROM.to_owned(), self.source().to_owned())])
     }
@@ -43,7 +44,7 @@ impl Image {
         if self.is_named { "spec" } else { "default" }
     }
 
-    /// Whether a StatefulSet has this image and says something else of where it is from.
+    /// Returns whether the StatefulSet has this image but a different source annotation.
     pub(crate) fn is_misnoted(&self, set: &StatefulSet) -> bool {
         running(set) == Some(&self.name) && names(set) != self.is_named
     }
@@ -58,7 +59,7 @@ fn running(set: &StatefulSet) -> Option<&str> {
     set.spec.as_ref()?.template.spec.as_ref()?.containers.first()?.image.as_deref()
 }
 
-/// The volume templates of a StatefulSet, which the API server lets nobody change, without what it added itself.
+/// Returns a StatefulSet's immutable claim templates, without server-populated fields.
 pub(crate) fn live_claims(live: Option<&StatefulSet>) -> Option<Vec<PersistentVolumeClaim>> {
     let claims = live?.spec.as_ref()?.volume_claim_templates.clone()?;
     let bare = |claim: PersistentVolumeClaim| PersistentVolumeClaim { status: None, ..claim };
@@ -85,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_operator_keeps_the_default_that_runs() {
+    fn operator_upgrade_keeps_default_image() {
         assert_eq!(chosen(None, &[]), "v:2");
         assert_eq!(chosen(None, &[set("v:1", None)]), "v:1");
         assert_eq!(chosen(None, &[set("v:1", Some("default"))]), "v:1");
@@ -93,14 +94,14 @@ mod tests {
     }
 
     #[test]
-    fn an_image_that_the_spec_names_no_more_goes() {
+    fn drops_image_removed_from_spec() {
         let typo = set("v:typo", Some("spec"));
         assert_eq!(chosen(None, std::slice::from_ref(&typo)), "v:2");
         assert_eq!(chosen(None, &[typo, set("v:1", Some("default"))]), "v:1", "as the others");
     }
 
     #[test]
-    fn where_an_image_is_from_is_noted_only_once_it_runs() {
+    fn annotates_image_source_only_once_running() {
         let is_misnoted = |spec, set| Image::choose(spec, [&set], "v:2").is_misnoted(&set);
         assert!(is_misnoted(Some("v:1"), set("v:1", None)));
         assert!(!is_misnoted(Some("v:2"), set("v:1", None)));

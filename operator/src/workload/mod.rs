@@ -1,4 +1,4 @@
-//! What the pods of brokers and workers have in common.
+//! Shared building blocks for broker and worker pods.
 
 mod image;
 mod pods;
@@ -23,13 +23,9 @@ pub(crate) use template::{
 
 /// User and group of every container, and owner of every volume.
 pub(crate) const USER_ID: i64 = 65532;
-/// Where a pod's volume is mounted.
 pub(crate) const DATA_DIR: &str = "/var/lib/vltava";
-/// Where a pod's configuration is mounted.
 pub(crate) const CONFIG_DIR: &str = "/etc/vltava";
 /// Port of a broker's or Streams worker's health, metrics and status.
 pub(crate) const ADMIN_PORT: i32 = 9644;
-/// Port of brokers.
 pub(crate) const KAFKA_PORT: i32 = 9092;
-/// Port of the Connect REST API.
 pub(crate) const REST_PORT: i32 = 8083;

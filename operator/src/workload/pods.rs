@@ -1,4 +1,4 @@
-//! What a pod waits for, in words.
+//! Human-readable pod states.
 
 use crds::Reason;
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodStatus};
@@ -7,9 +7,9 @@ use k8s_openapi::jiff::Timestamp;
 use super::SetState;
 use crate::verdict::Verdict;
 
-/// Restarts after which a crashing container is taken for broken and not for early.
+/// Number of restarts after which a crash is no longer treated as a startup race.
 const RESTARTS_TO_FAIL: i32 = 4;
-/// Reasons of a waiting container that do not pass by themselves.
+/// Container waiting reasons that require intervention.
 const FAILING: &[&str] = &[
     "ErrImagePull",
     "ImagePullBackOff",
@@ -19,18 +19,16 @@ const FAILING: &[&str] = &[
     "CreateContainerError",
 ];
 
-/// What a pod is at.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum PodState {
-    /// It is ready and not being deleted.
+    /// Ready and not terminating.
     Ready,
-    /// It will be; the text says what it waits for.
+    /// Expected to become ready, with the reason for the wait.
     Waiting(String),
-    /// It will not be without a change; the text says why.
+    /// Requires intervention, with the cause.
     Failing(String),
 }
 
-/// Looks at one pod.
 pub(crate) fn pod_state(pod: &Pod) -> PodState {
     if pod.metadata.deletion_timestamp.is_some() {
         return PodState::Waiting("is being replaced".to_owned());
@@ -55,16 +53,16 @@ pub(crate) fn is_unplaced(pod: &Pod) -> bool {
     scheduled.is_some_and(|(state, _)| state == "False")
 }
 
-/// Since when the pod's container runs, ready or not.
+/// Returns the start time of the running container, regardless of readiness.
 pub(crate) fn running_since(pod: &Pod) -> Option<Timestamp> {
     let container = pod.status.as_ref()?.container_statuses.as_ref()?.first()?;
     let running = container.state.as_ref()?.running.as_ref()?;
     Some(running.started_at.as_ref().map_or(Timestamp::UNIX_EPOCH, |at| at.0))
 }
 
-/// Whether the pod counts as unready only because its node is not heard from: the kubelet's last word was that its
-/// container is ready, and the control plane has marked the pod since
-/// (<https://kubernetes.io/docs/concepts/architecture/nodes/#node-controller>). It may well work.
+/// Returns whether the pod is unready only because its node is unreachable. The kubelet last
+/// reported a ready container, so the pod may still be healthy. See
+/// <https://kubernetes.io/docs/concepts/architecture/nodes/#node-controller>.
 pub(crate) fn is_unheard(pod: &Pod) -> bool {
     let container = pod.status.as_ref().and_then(|s| s.container_statuses.as_ref()?.first());
     pod.metadata.deletion_timestamp.is_none()
@@ -86,7 +84,7 @@ fn container_state(container: &ContainerStatus) -> PodState {
         let text = match reason {
             "CrashLoopBackOff" => format!("ended: {}", last_words(container)),
             _ if message.is_empty() => reason.to_owned(),
-            // Between two attempts the kubelet repeats what the last one said: that is no other state.
+            // During backoff the kubelet repeats the last pull error. Treat both as one state.
             "ImagePullBackOff" => match message.split_once("ErrImagePull: ") {
                 Some((_, cause)) => format!("ErrImagePull: {cause}"),
                 None => format!("{reason}: {message}"),
@@ -105,14 +103,14 @@ fn container_state(container: &ContainerStatus) -> PodState {
     PodState::Waiting("runs and is not ready yet".to_owned())
 }
 
-/// What is said of a container that ends again and again: the same for a while. A text that follows each of its ends is a write of
-/// the object each time, and who corrects the object meets one of them again and again.
+/// Describes a crash loop with a stable message. Updating it on every crash would cause status
+/// writes that conflict with the user's edits.
 fn crashes(container: &ContainerStatus) -> String {
     let times = 1_u32 << container.restart_count.max(1).ilog2();
     format!("has crashed {times} times or more: {}", last_words(container))
 }
 
-/// Why the container ended last.
+/// Returns the cause of the container's last termination.
 fn last_words(container: &ContainerStatus) -> String {
     let ended = |state: &Option<k8s_openapi::api::core::v1::ContainerState>| {
         state.as_ref().and_then(|s| s.terminated.clone())
@@ -122,7 +120,7 @@ fn last_words(container: &ContainerStatus) -> String {
     };
     let reason = end.reason.unwrap_or_else(|| "Error".to_owned());
     let message = end.message.unwrap_or_default();
-    // The end of the log, if the process left no message: its last line says why it ended.
+    // Without a termination message this is the log tail, whose last line has the cause.
     let detail = message.trim().lines().last().unwrap_or_default();
     let detail = detail.strip_prefix("error: ").unwrap_or(detail);
     if detail.is_empty() {
@@ -137,7 +135,7 @@ fn condition<'a>(status: &'a PodStatus, type_: &str) -> Option<(&'a str, Option<
     Some((found.status.as_str(), found.message.as_deref()))
 }
 
-/// What to say of a StatefulSet's pods while they are not all ready and current; `None` once they are.
+/// Returns the verdict for a StatefulSet's pods, or `None` if all are ready and up to date.
 pub(crate) fn pods_verdict(
     what: &str,
     names: &[String],
@@ -186,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unschedulable_pod_says_why() {
+    fn reports_why_pod_is_unschedulable() {
         let pod = pod(serde_json::json!({"conditions": [
             {"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "0/3 nodes are available"}]}));
         assert_eq!(
@@ -196,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn crashes_are_early_and_then_broken() {
+    fn repeated_crashes_become_a_failure() {
         let crashed = |restarts: i32| {
             pod(serde_json::json!({"containerStatuses": [{
                 "name": "c", "image": "i", "imageID": "", "ready": false, "restartCount": restarts,
@@ -211,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn a_container_that_crashes_is_said_to_whether_it_has_just_ended_or_waits() {
+    fn reports_crash_for_terminated_and_waiting_containers() {
         let state = |state: serde_json::Value| {
             pod_state(&pod(serde_json::json!({"containerStatuses": [{
                 "name": "c", "image": "i", "imageID": "", "ready": false, "restartCount": 5, "state": state,
@@ -221,12 +219,12 @@ mod tests {
         assert!(matches!(&waits, PodState::Failing(text) if text.contains("has crashed")));
         let ended = serde_json::json!({"terminated": {"exitCode": 2, "reason": "Error"}});
         assert_eq!(state(ended), waits);
-        // It may have got over it.
+        // The container may have recovered.
         assert!(matches!(state(serde_json::json!({"running": {}})), PodState::Waiting(_)));
     }
 
     #[test]
-    fn a_pod_of_a_node_that_is_not_heard_from_may_work() {
+    fn pod_on_unreachable_node_may_be_healthy() {
         let marked = |container_is_ready: bool| {
             pod(serde_json::json!({"conditions": [{"type": "Ready", "status": "False"}],
                 "containerStatuses": [{
@@ -240,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_that_ends_has_the_last_word() {
+    fn reports_termination_message() {
         let log = "starting\nerror: unknown broker property `log.retention.hour`: did you mean `log.retention.hours`?\n";
         let pod = pod(serde_json::json!({"containerStatuses": [{
             "name": "c", "image": "i", "imageID": "", "ready": false, "restartCount": 8,
@@ -251,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn an_image_that_cannot_be_pulled_fails_in_the_same_words_between_the_attempts() {
+    fn pull_error_is_stable_during_backoff() {
         let state = |reason: &str, message: &str| {
             pod_state(&pod(serde_json::json!({"containerStatuses": [{
                 "name": "c", "image": "i", "imageID": "", "ready": false, "restartCount": 0,

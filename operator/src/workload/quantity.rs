@@ -1,4 +1,4 @@
-//! Whether two sets of resources are the same, however they are written: an API server rewrites `1000m` as `1`.
+//! Compares resource quantities by value, because the API server normalizes `1000m` to `1`.
 
 use std::collections::BTreeMap;
 
@@ -24,22 +24,20 @@ const SUFFIXES: [(&str, f64); 15] = [
     ("", 1e3),
 ];
 
-/// Whether requests and limits are the same.
 pub(crate) fn same_resources(a: &ResourceRequirements, b: &ResourceRequirements) -> bool {
     same_quantities(a.requests.as_ref(), b.requests.as_ref())
         && same_quantities(a.limits.as_ref(), b.limits.as_ref())
 }
 
-/// A quantity in whole units; `None` if it is none, or less than one.
+/// Parses a quantity into whole units. Returns `None` if it is invalid or less than one.
 pub(crate) fn whole_units(text: &str) -> Option<u64> {
-    // `as` keeps to the range of the type.
+    // The cast saturates.
     thousandths(text).map(|thousandths| (thousandths / 1e3) as u64).filter(|whole| *whole > 0)
 }
 
-/// How much of each resource.
 pub(crate) type Quantities = BTreeMap<String, Quantity>;
 
-/// Whether all quantities are the same; none are as an empty map.
+/// Compares quantities by value, treating `None` as an empty map.
 pub(crate) fn same_quantities(a: Option<&Quantities>, b: Option<&Quantities>) -> bool {
     let none = Quantities::new();
     let (a, b) = (a.unwrap_or(&none), b.unwrap_or(&none));

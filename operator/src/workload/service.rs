@@ -9,7 +9,7 @@ use crate::context::Context;
 use crate::labels::Map;
 use crate::verdict::Verdict;
 
-/// One address for all ready pods.
+/// Builds a Service for all ready pods.
 pub(crate) fn service(metadata: ObjectMeta, selector: Map, ports: &[(&str, i32)]) -> Service {
     let port = |(name, number): &(&str, i32)| ServicePort {
         name: Some((*name).to_owned()),
@@ -29,7 +29,7 @@ pub(crate) fn service(metadata: ObjectMeta, selector: Map, ports: &[(&str, i32)]
     }
 }
 
-/// A name for each pod, ready or not.
+/// Builds a headless Service that includes unready pods.
 pub(crate) fn headless(metadata: ObjectMeta, selector: Map, ports: &[(&str, i32)]) -> Service {
     let mut service = service(metadata, selector, ports);
     if let Some(spec) = &mut service.spec {
@@ -39,7 +39,7 @@ pub(crate) fn headless(metadata: ObjectMeta, selector: Map, ports: &[(&str, i32)
     service
 }
 
-/// Whether ready instances answer at the address of their Service, which leads to them a moment later.
+/// Checks that the Service responds, since its endpoints lag pod readiness.
 pub(crate) async fn ask_service(ctx: &Context, url: &str, replicas: i32) -> Verdict {
     let answer = ctx.http.get(format!("{url}/readyz")).send().await;
     match answer.and_then(reqwest::Response::error_for_status) {

@@ -1,4 +1,4 @@
-//! A StatefulSet and what goes with it, and how far its rollout is.
+//! StatefulSets, their related objects and their rollout state.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,6 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use super::template::quantity;
 use crate::labels::{Labels, Map};
 
-/// A StatefulSet to be.
 #[derive(Debug)]
 pub(crate) struct StatefulSetPlan {
     pub(crate) meta: ObjectMeta,
@@ -27,15 +26,15 @@ pub(crate) struct StatefulSetPlan {
     /// Headless Service that gives the pods their names.
     pub(crate) service: String,
     pub(crate) template: PodTemplateSpec,
-    /// Volumes that Kubernetes makes for each pod. They cannot be changed once the set exists.
+    /// Volume claim templates. Immutable after creation.
     pub(crate) claims: Vec<PersistentVolumeClaim>,
-    /// Whether those volumes go when the set is deleted.
+    /// Whether to delete the claims with the StatefulSet.
     pub(crate) delete_claims: bool,
 }
 
 impl StatefulSetPlan {
-    /// The object. Pods are replaced as soon as the template differs, also those that never became ready: with
-    /// `Parallel`, a template that cannot work does not block its own correction.
+    /// Builds the StatefulSet. With `Parallel`, a template change also replaces pods that never
+    /// became ready, so a broken template does not block its own fix.
     pub(crate) fn object(self) -> StatefulSet {
         let policy = StatefulSetPersistentVolumeClaimRetentionPolicy {
             when_deleted: Some(if self.delete_claims { "Delete" } else { "Retain" }.to_owned()),
@@ -64,7 +63,7 @@ impl StatefulSetPlan {
     }
 }
 
-/// A volume, as an object or as a template.
+/// Builds a volume claim or claim template.
 pub(crate) fn claim(meta: ObjectMeta, storage: &Storage) -> PersistentVolumeClaim {
     PersistentVolumeClaim {
         metadata: meta,
@@ -81,8 +80,8 @@ pub(crate) fn claim(meta: ObjectMeta, storage: &Storage) -> PersistentVolumeClai
     }
 }
 
-/// The volume of one pod of a StatefulSet, under the name by which the set looks for it. The operator makes it
-/// before the set would, so that it can grow: a set's own template cannot change.
+/// Builds a pod's claim under the name that the StatefulSet expects. The operator creates it first
+/// so that it can be expanded despite the immutable template.
 pub(crate) fn claim_of(
     labels: Labels<'_>,
     template: &str,
@@ -94,7 +93,7 @@ pub(crate) fn claim_of(
     claim(labels.meta(format!("{template}-{set}-{ordinal}"), namespace, None), storage)
 }
 
-/// Pods may be evicted one at a time; those that are not ready, always.
+/// Builds a budget that allows one eviction at a time. Unready pods can always be evicted.
 pub(crate) fn budget(
     labels: Labels<'_>,
     name: String,
@@ -113,7 +112,7 @@ pub(crate) fn budget(
     }
 }
 
-/// An account without rights: no pod of ours talks to the Kubernetes API.
+/// Builds a ServiceAccount without permissions. Managed pods do not use the Kubernetes API.
 pub(crate) fn service_account(meta: ObjectMeta) -> ServiceAccount {
     ServiceAccount {
         metadata: meta,
@@ -122,18 +121,17 @@ pub(crate) fn service_account(meta: ObjectMeta) -> ServiceAccount {
     }
 }
 
-/// How far a StatefulSet is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct SetState {
     /// Pods that exist.
     pub(crate) replicas: i32,
-    /// Pods that are ready, of whatever template.
+    /// Ready pods of any revision.
     pub(crate) ready: i32,
-    /// Whether all pods are ready and Kubernetes replaces none of them: they are of the current template, or keep theirs.
+    /// Whether all pods are ready and none is due for automatic replacement.
     pub(crate) rolled_out: bool,
-    /// Whether its pods keep their template until somebody deletes them, and its controller knows that.
+    /// Whether the `OnDelete` strategy is set and observed by the controller.
     pub(crate) keeps_pods: bool,
-    /// Whether its pods keep a template, and its own is another one by now.
+    /// Whether pods are held at an outdated template.
     pub(crate) outdated: bool,
 }
 
@@ -148,7 +146,6 @@ pub(crate) fn is_on_delete(set: &StatefulSet) -> bool {
     strategy.is_some_and(|strategy| strategy.type_.as_deref() == Some("OnDelete"))
 }
 
-/// Looks at a StatefulSet as the API server returned it.
 pub(crate) fn set_state(set: &StatefulSet) -> SetState {
     let wanted = set.spec.as_ref().and_then(|s| s.replicas).unwrap_or(1);
     let Some(status) = &set.status else { return SetState::NEW };

@@ -1,4 +1,4 @@
-//! What `spec.pod` adds to a template. Pure.
+//! Applies `spec.pod` to a pod template. Pure.
 
 use crds::Reason;
 use crds::pod::PodSettings;
@@ -8,9 +8,10 @@ use serde_json::Value;
 use crate::labels::{Map, ZONE};
 use crate::verdict::Verdict;
 
-/// Prefix of the labels and annotations by which the operator, Services and NetworkPolicies know pods.
+/// Prefix of labels and annotations that identify pods to the operator, Services and
+/// NetworkPolicies.
 const OWN_PREFIX: &str = "vltava.dev/";
-/// The operator's labels beside those.
+/// Reserved labels without that prefix.
 const OWN_LABELS: [&str; 4] =
     ["app.kubernetes.io/name", "app.kubernetes.io/component", "app.kubernetes.io/managed-by", ZONE];
 
@@ -41,7 +42,7 @@ impl PodExtras {
             }
         }
         let unreadable = |error: serde_json::Error| format!(" is not as in a pod: {error}");
-        // The other fields have the names that they have in a pod.
+        // The remaining fields have the same names as in a pod spec.
         let written = serde_json::to_value(&settings).map_err(unreadable)?;
         let spec: PodSpec = serde_json::from_value(written.clone()).map_err(unreadable)?;
         match dropped(&written, &serde_json::to_value(&spec).map_err(unreadable)?) {
@@ -50,7 +51,7 @@ impl PodExtras {
         }
     }
 
-    /// A text that differs when the settings do; `None` without any.
+    /// Returns a fingerprint of the settings, or `None` if there are none.
     pub(crate) fn fingerprint(&self) -> Option<String> {
         let all = (&self.labels, &self.annotations, &self.spec);
         (*self != Self::default()).then(|| serde_json::to_string(&all).unwrap_or_default())
@@ -77,7 +78,7 @@ impl PodExtras {
     }
 }
 
-/// The path of the first field that was written and not read.
+/// Returns the path of the first field that deserialization dropped.
 fn dropped(written: &Value, read: &Value) -> Option<String> {
     match written {
         Value::Object(fields) => fields.iter().find_map(|(name, value)| match read.get(name) {
@@ -102,14 +103,14 @@ mod tests {
     }
 
     #[test]
-    fn no_settings_change_nothing() {
+    fn empty_settings_change_nothing() {
         let none = extras(json!({"labels": {}, "tolerations": []})).unwrap();
         assert_eq!(none.fingerprint(), None);
         assert!(extras(json!({"priorityClassName": "high"})).unwrap().fingerprint().is_some());
     }
 
     #[test]
-    fn a_mistake_is_refused_with_its_place() {
+    fn rejects_invalid_setting_with_its_path() {
         for (settings, expected) in [
             (json!({"labels": {"vltava.dev/cluster": "x"}}), "spec.pod.labels may not set vltava"),
             (json!({"labels": {ZONE: "x"}}), "spec.pod.labels may not set topology"),

@@ -17,10 +17,9 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use super::USER_ID;
 use crate::labels::{CONFIG_HASH, Labels, ZONE};
 
-/// Kubernetes' word for: where a process leaves no message, the end of its log is one.
+/// Policy that uses the log tail when a process writes no termination message.
 const LAST_WORDS: &str = "FallbackToLogsOnError";
 
-/// Where the probes look.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Probes {
     pub(crate) port: i32,
@@ -28,20 +27,19 @@ pub(crate) struct Probes {
     pub(crate) ready: &'static str,
 }
 
-/// Everything that differs between the pods that the operator makes.
 #[derive(Debug)]
 pub(crate) struct PodPlan<'a> {
     pub(crate) labels: Labels<'a>,
-    /// Labels beside those of the owner.
+    /// Labels in addition to the owner's.
     pub(crate) extra_labels: BTreeMap<String, String>,
-    /// Annotations beside the hash of the configuration.
+    /// Annotations in addition to the config hash.
     pub(crate) annotations: BTreeMap<String, String>,
     pub(crate) config_hash: String,
     pub(crate) service_account: String,
     pub(crate) container: &'static str,
     pub(crate) image: String,
     pub(crate) args: Vec<String>,
-    /// Variables beside the pod's name and namespace.
+    /// Variables in addition to the pod's name and namespace.
     pub(crate) env: Vec<EnvVar>,
     pub(crate) ports: Vec<(&'static str, i32)>,
     pub(crate) probes: Probes,
@@ -50,15 +48,14 @@ pub(crate) struct PodPlan<'a> {
     pub(crate) mounts: Vec<VolumeMount>,
     /// Seconds from SIGTERM to SIGKILL.
     pub(crate) grace_s: i64,
-    /// Whether pods should also keep away from each other's zones and, if they can, from each other's nodes. Another
-    /// value restarts the pods that are there.
+    /// Whether to add zone spreading and preferred node anti-affinity. Changing it restarts pods.
     pub(crate) apart: bool,
-    /// Whether the end of the log of a container that fails is kept in the pod's status, where the operator finds it.
+    /// Whether a failed container's log tail is stored in the pod status for the operator.
     pub(crate) last_words: bool,
 }
 
 impl PodPlan<'_> {
-    /// The template. It holds nothing of the operator's own version.
+    /// Builds the template, which does not depend on the operator's version.
     pub(crate) fn template(self) -> PodTemplateSpec {
         let mut labels = self.labels.all();
         labels.extend(self.extra_labels.clone());
@@ -100,7 +97,7 @@ impl PodPlan<'_> {
         }
     }
 
-    /// Pods of one owner prefer nodes of their own.
+    /// Spreads an owner's pods across the topology `key`.
     fn spread(&self, key: &str) -> TopologySpreadConstraint {
         TopologySpreadConstraint {
             max_skew: 1,
@@ -111,7 +108,8 @@ impl PodPlan<'_> {
         }
     }
 
-    /// Spreading counts pods; this also holds between two that would share a node for want of a third.
+    /// Spreading only balances counts. Anti-affinity also applies to each pair when nodes are
+    /// scarce.
     fn affinity(&self, key: &str) -> Affinity {
         let term = WeightedPodAffinityTerm {
             weight: 100,
@@ -153,7 +151,8 @@ impl PodPlan<'_> {
             termination_message_policy: self.last_words.then(|| LAST_WORDS.to_owned()),
             env: Some(pod.into_iter().chain(self.env).collect()),
             ports: Some(self.ports.into_iter().map(port).collect()),
-            // A broker is alive while it recovers its log; ten minutes are for a process that never comes up.
+            // A broker is live during log recovery, so the 10-minute limit only catches a hung
+            // start.
             startup_probe: Some(probe(live, at, 1, 600)),
             liveness_probe: Some(probe(live, at, 10, 6)),
             readiness_probe: Some(probe(ready, at, 2, 3)),
@@ -170,8 +169,8 @@ pub(crate) fn config_hash_of(metadata: &ObjectMeta) -> Option<&str> {
     Some(metadata.annotations.as_ref()?.get(CONFIG_HASH)?)
 }
 
-/// Whether workers keep the template that release 0.1.0 gave them, which is the one without [`PodPlan::last_words`]. An upgrade of the
-/// operator must not restart them, so they get the current template only with another image or configuration.
+/// Returns whether to keep the 0.1.0 template, which lacks [`PodPlan::last_words`]. An operator
+/// upgrade must not restart workers, so the template changes only with the image or configuration.
 pub(crate) fn keeps_first_template(
     live: Option<&PodTemplateSpec>,
     image: &str,
@@ -201,7 +200,7 @@ fn probe(path: &str, port: i32, period_s: i32, failures: i32) -> Probe {
     }
 }
 
-/// A variable with a field of the pod.
+/// Builds an environment variable from a pod field.
 pub(crate) fn field(name: &str, path: &str) -> EnvVar {
     let source = EnvVarSource { field_ref: Some(field_ref(path)), ..Default::default() };
     EnvVar { name: name.to_owned(), value_from: Some(source), ..Default::default() }
@@ -235,13 +234,12 @@ fn container_security() -> SecurityContext {
     }
 }
 
-/// A ConfigMap as a volume.
 pub(crate) fn config_volume(name: &str, config_map: String) -> Volume {
     let source = ConfigMapVolumeSource { name: config_map, ..Default::default() };
     Volume { name: name.to_owned(), config_map: Some(source), ..Default::default() }
 }
 
-/// The labels of the pod as a file, which changes when they do.
+/// Builds a downward API volume that tracks the pod's labels.
 pub(crate) fn labels_volume(name: &str, file: &str) -> Volume {
     let labels = DownwardAPIVolumeFile {
         path: file.to_owned(),
@@ -256,7 +254,6 @@ fn field_ref(path: &str) -> ObjectFieldSelector {
     ObjectFieldSelector { api_version: Some("v1".to_owned()), field_path: path.to_owned() }
 }
 
-/// Where a container sees a volume.
 pub(crate) fn mount(name: &str, path: &str, read_only: bool) -> VolumeMount {
     VolumeMount {
         name: name.to_owned(),
@@ -266,12 +263,10 @@ pub(crate) fn mount(name: &str, path: &str, read_only: bool) -> VolumeMount {
     }
 }
 
-/// An environment variable with a fixed value.
 pub(crate) fn variable(name: &str, value: &str) -> EnvVar {
     EnvVar { name: name.to_owned(), value: Some(value.to_owned()), value_from: None }
 }
 
-/// A quantity of Kubernetes, such as `1Gi`.
 pub(crate) fn quantity(text: &str) -> Quantity {
     Quantity(text.to_owned())
 }

@@ -1,4 +1,4 @@
-//! What one broker has for itself: a volume and a StatefulSet of one pod.
+//! Per-broker objects: a volume claim and a single-pod StatefulSet.
 
 use std::collections::BTreeMap;
 
@@ -18,13 +18,13 @@ use crate::workload::{
     config_volume, labels_volume, mount, same_resources,
 };
 
-/// Where a broker finds the labels of its pod.
+/// Mount path of the pod's labels.
 const POD_DIR: &str = "/etc/vltava-pod";
 const LABELS_FILE: &str = "labels";
-/// Time to hand leaders over and to write everything down.
+/// Grace period for transferring leadership and flushing logs.
 const GRACE_S: i64 = 60;
 
-/// The volume. It has no owner: deleting the Cluster must not delete its records.
+/// Builds the claim. It has no owner, so that data survives deletion of the Cluster.
 pub(super) fn claim(wanted: &Wanted, broker: &Broker) -> PersistentVolumeClaim {
     let labels = names::labels(&wanted.name);
     let mut meta = labels.meta(names::volume(&wanted.name, broker.id), &wanted.namespace, None);
@@ -108,8 +108,8 @@ fn resources(wanted: &Wanted) -> ResourceRequirements {
     workload::resources(wanted.resources.as_ref(), ["100m", "256Mi"], "1Gi")
 }
 
-/// Everything that a person asks for and that a running broker cannot take up. What else is in a template changes
-/// with the operator's release, and waits until the broker restarts for a reason of the person's.
+/// Hashes the user settings that require a restart. Template changes from operator upgrades wait
+/// for the next user-triggered restart.
 fn spec_hash(wanted: &Wanted, broker: &Broker, properties: &str) -> String {
     let resources = serde_json::to_string(&resources(wanted)).unwrap_or_default();
     let security = security::args(wanted, broker.id);
@@ -122,7 +122,7 @@ fn hashed_properties(wanted: &Wanted) -> String {
     properties::trimmed(&wanted.run_time.hashed(&wanted.config))
 }
 
-/// Whether a StatefulSet is what the spec asks for.
+/// Returns whether a StatefulSet matches the spec.
 pub(crate) fn is_current(wanted: &Wanted, broker: &Broker, set: &StatefulSet) -> bool {
     if !is_restarted(wanted, set) {
         return false;
@@ -131,7 +131,7 @@ pub(crate) fn is_current(wanted: &Wanted, broker: &Broker, set: &StatefulSet) ->
     if let Some(hash) = set.metadata.annotations.as_ref().and_then(|a| a.get(SPEC_HASH)) {
         return *hash == spec_hash(wanted, broker, &properties);
     }
-    // From before there was such a hash.
+    // The StatefulSet predates the hash.
     let Some(template) = set.spec.as_ref().map(|s| &s.template) else { return false };
     let annotations = template.metadata.as_ref().and_then(|m| m.annotations.as_ref());
     let container = template.spec.as_ref().and_then(|s| s.containers.first());
@@ -144,7 +144,7 @@ pub(crate) fn is_current(wanted: &Wanted, broker: &Broker, set: &StatefulSet) ->
         })
 }
 
-/// Whether a broker has been restarted since a person asked for that last.
+/// Returns whether the broker has restarted since the last restart request.
 fn is_restarted(wanted: &Wanted, set: &StatefulSet) -> bool {
     let template = set.spec.as_ref().and_then(|spec| spec.template.metadata.as_ref());
     let restarted = template.and_then(|metadata| metadata.annotations.as_ref()?.get(RESTART));
@@ -163,7 +163,7 @@ fn volumes(wanted: &Wanted, broker: &Broker) -> Vec<Volume> {
             ..Default::default()
         },
         config_volume("config", names::config_map(&wanted.name)),
-        // With the zone, which the operator copies from the node: brokers have no rights to look.
+        // Includes the zone, which the operator copies because brokers cannot read nodes.
         labels_volume("pod", LABELS_FILE),
     ]
 }

@@ -1,4 +1,4 @@
-//! Step three, pure: all child objects.
+//! Step three: builds all child objects, without I/O.
 
 mod broker;
 mod shared;
@@ -12,14 +12,14 @@ use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use super::validate::{Broker, Wanted};
 use crate::properties;
 
-/// Everything that pods must find, in the order in which it is applied.
+/// The objects that pods depend on, in apply order.
 #[derive(Debug)]
 pub(crate) struct Children {
     pub(crate) account: ServiceAccount,
     pub(crate) config: ConfigMap,
     pub(crate) services: Vec<Service>,
     pub(crate) budget: PodDisruptionBudget,
-    /// One a broker that should be, but for those that must not be made anew yet.
+    /// One claim per desired broker, except those that must not be recreated yet.
     pub(crate) claims: Vec<PersistentVolumeClaim>,
 }
 
@@ -35,8 +35,8 @@ pub(crate) fn build(wanted: &Wanted) -> Children {
     }
 }
 
-/// The StatefulSet of one broker. It is applied when it is that broker's turn, and not before. One that goes, and has to start once
-/// more for that, is as the first of those that should be.
+/// Builds a broker's StatefulSet, to be applied on its turn. A departing broker that must start
+/// again uses the settings of the first desired broker.
 pub(crate) fn set(wanted: &Wanted, id: i32) -> Option<StatefulSet> {
     let own = wanted.brokers.iter().find(|b| b.id == id);
     let broker = Broker { id, ..own.or(wanted.brokers.first())?.clone() };

@@ -1,4 +1,4 @@
-//! What all brokers of a cluster share.
+//! Objects shared by all brokers of a cluster.
 
 use std::collections::BTreeMap;
 
@@ -39,7 +39,7 @@ pub(super) fn budget(wanted: &Wanted) -> PodDisruptionBudget {
     workload::budget(labels, names::common(&wanted.name), &wanted.namespace, wanted.owner.clone())
 }
 
-/// Gives each pod a name of its own; a broker must be found before it is ready, by the other brokers.
+/// Gives each pod a DNS name. Brokers must resolve each other before they are ready.
 pub(super) fn headless(wanted: &Wanted) -> Service {
     let labels = names::labels(&wanted.name);
     let meta = labels.meta(names::headless(&wanted.name), &wanted.namespace, wanted.owner.clone());
@@ -48,7 +48,7 @@ pub(super) fn headless(wanted: &Wanted) -> Service {
     workload::headless(meta, labels.selector(), &ports)
 }
 
-/// The address that clients begin with: any ready broker.
+/// Builds the bootstrap Service, which selects any ready broker.
 pub(super) fn bootstrap(wanted: &Wanted) -> Service {
     let labels = names::labels(&wanted.name);
     let meta = labels.meta(

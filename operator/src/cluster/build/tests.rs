@@ -62,7 +62,7 @@ fn one_broker_is_one_set_with_its_own_volume() {
 }
 
 #[test]
-fn one_that_goes_starts_again_as_the_others_are() {
+fn departing_broker_restarts_with_same_settings_as_others() {
     let wanted = wanted(serde_json::json!({"image": "vltava:3"}), &Live::default()).unwrap();
     let set = set(&wanted, 4).unwrap();
     assert_eq!(set.metadata.name.as_deref(), Some("demo-4"));
@@ -75,7 +75,7 @@ fn one_that_goes_starts_again_as_the_others_are() {
 }
 
 #[test]
-fn the_volume_outlives_the_cluster_and_all_else_goes() {
+fn only_volume_outlives_cluster() {
     let children = children(serde_json::json!({}));
     assert!(children.claims[0].metadata.owner_references.is_none());
     let sets = sets(serde_json::json!({}));
@@ -120,12 +120,12 @@ fn is_same(spec: serde_json::Value, live: &StatefulSet) -> bool {
 }
 
 #[test]
-fn only_what_a_person_changes_makes_a_broker_stale() {
+fn only_user_changes_make_broker_stale() {
     use serde_json::json;
     let mut live = sets(json!({"config": {"a": "1"}, "security": {"mode": "disabled"}})).remove(0);
     for hashed in [true, false] {
         if !hashed {
-            // From a release that knew no such hash, and with other arguments.
+            // Simulate an older release, with no hash and different arguments.
             live.metadata.annotations.as_mut().unwrap().remove(SPEC_HASH);
             let pod = live.spec.as_mut().unwrap().template.spec.as_mut().unwrap();
             pod.containers[0].args = None;
@@ -146,7 +146,7 @@ fn only_what_a_person_changes_makes_a_broker_stale() {
 }
 
 #[test]
-fn a_person_can_ask_for_a_restart() {
+fn user_can_request_restart() {
     let mut object = cluster(serde_json::json!({}));
     let current = |object: &Cluster, there: &StatefulSet| {
         let live = Live { sets: vec![there.clone()], ..Default::default() };
@@ -164,7 +164,7 @@ fn a_person_can_ask_for_a_restart() {
 }
 
 #[test]
-fn three_brokers_begin_as_one_cluster_with_three_copies() {
+fn three_brokers_bootstrap_with_replication_factor_three() {
     let spec =
         serde_json::json!({"brokers": {"replicas": 4}, "config": {"min.insync.replicas": "1"}});
     let sets = sets(spec.clone());
@@ -186,7 +186,7 @@ fn three_brokers_begin_as_one_cluster_with_three_copies() {
 }
 
 #[test]
-fn brokers_keep_apart_and_learn_their_zone() {
+fn brokers_are_spread_and_learn_their_zone() {
     let set = sets(serde_json::json!({"brokers": {"replicas": 3}})).remove(0);
     let pod = set.spec.unwrap().template.spec.unwrap();
     let keys: Vec<_> =
@@ -202,7 +202,7 @@ fn brokers_keep_apart_and_learn_their_zone() {
 }
 
 #[test]
-fn a_broker_that_comes_later_has_the_image_of_the_others() {
+fn added_broker_uses_existing_image() {
     let live = Live { sets: sets(serde_json::json!({})), ..Default::default() };
     let spec = serde_json::json!({"brokers": {"replicas": 2}});
     let grown = validate(&cluster(spec), &live, "vltava:2", "x").unwrap();
@@ -211,7 +211,7 @@ fn a_broker_that_comes_later_has_the_image_of_the_others() {
 }
 
 #[test]
-fn what_cannot_be_is_refused_with_a_sentence() {
+fn rejects_invalid_spec_with_message() {
     let refuse = |spec| match wanted(spec, &Live::default()) {
         Err(Verdict::Stalled(reason, message)) => (reason, message),
         other => panic!("not rejected: {other:?}"),
@@ -225,14 +225,14 @@ fn what_cannot_be_is_refused_with_a_sentence() {
     assert_eq!(reason, Reason::InvalidSpec);
 }
 
-/// What is noted of a cluster, of which something is true.
+/// Returns an identity ConfigMap with the flag `what` set.
 fn identity(what: &str) -> ConfigMap {
     let data = serde_json::json!({"clusterId": "abc", "voters": "0,1,2", what: "true"});
     let name = serde_json::json!({"name": "demo-identity"});
     serde_json::from_value(serde_json::json!({"metadata": name, "data": data})).unwrap()
 }
 
-/// The configuration, and whether broker 0 restarts for it, when `there` brokers are to become `replicas`.
+/// Returns the configuration and whether broker 0 restarts when scaling from `there` to `replicas`.
 fn scaled(there: i32, replicas: i32) -> (Option<String>, bool) {
     let brokers = |replicas: i32| serde_json::json!({"brokers": {"replicas": replicas}});
     let live =
@@ -243,11 +243,11 @@ fn scaled(there: i32, replicas: i32) -> (Option<String>, bool) {
 }
 
 #[test]
-fn no_broker_restarts_to_acknowledge_on_fewer_copies_while_others_go() {
+fn scale_down_does_not_restart_brokers_with_lower_min_isr() {
     assert_eq!(scaled(1, 3), (Some("2".to_owned()), true));
     assert_eq!(scaled(3, 2), (Some("2".to_owned()), false));
     assert_eq!(scaled(3, 1), (Some("2".to_owned()), false));
-    // Once they have gone, what is left acknowledges on as many copies as before, if it can.
+    // After the scale-down, the minimum ISR is preserved where possible.
     let live = Live {
         sets: sets(serde_json::json!({"brokers": {"replicas": 2}})),
         identity: Some(identity("replicated")),

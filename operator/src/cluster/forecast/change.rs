@@ -1,4 +1,4 @@
-//! Who comes, goes and restarts. Pure.
+//! Computes which brokers are added, removed and restarted. No I/O.
 
 use crate::api;
 use crate::cluster::build;
@@ -6,17 +6,17 @@ use crate::cluster::dereference::Live;
 use crate::cluster::existing::broker_id;
 use crate::cluster::validate::Wanted;
 
-/// What is between what is there and what is asked for; ids are sorted.
+/// The difference between the live and desired brokers. IDs are sorted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Change {
-    /// All that there are.
+    /// All existing brokers.
     pub(super) there: Vec<i32>,
     pub(super) adds: Vec<i32>,
     pub(super) removes: Vec<i32>,
     pub(super) restarts: Vec<i32>,
-    /// Most brokers of one zone that restart together.
+    /// Maximum number of brokers in one zone that restart together.
     pub(super) together: usize,
-    /// Whether the volumes of those that go are deleted.
+    /// Whether the volumes of removed brokers are deleted.
     pub(super) deletes_volumes: bool,
 }
 

@@ -1,8 +1,9 @@
-//! What an edit of a Cluster would do, said before it is done: who comes, goes and restarts, and what is copied.
+//! Previews a Cluster edit: which brokers are added, removed and restarted, and how much data
+//! moves.
 //!
-//! It is found as a pass finds it: [`dereference`] and [`validate`] are the pass's own, and [`change`] compares what they
-//! give, pure. What that means for records only the brokers know ([`toll`]). [`words`] puts it in sentences, pure. Nothing
-//! changes by looking.
+//! Reuses the reconciler's [`dereference`] and [`validate`]. [`change`] compares their results,
+//! [`toll`] asks the brokers about the data impact, and [`words`] formats it. There are no side
+//! effects.
 
 mod change;
 mod toll;
@@ -22,14 +23,15 @@ use crate::api::ApiFailure;
 use crate::kafka::KafkaClients;
 use crate::pki::authority::Authority;
 
-/// Longest wait for all that the brokers are asked. The rest is said without them. The API server begins anew with an edit, and asks
-/// again, whenever the object was written meanwhile, as its status is in a roll: five times at most, within half a minute.
+/// Total timeout for broker queries, after which the preview omits them. It is short because the
+/// API server retries admission after concurrent writes, such as status updates in a rolling
+/// update, up to five times in 30 seconds.
 const BROKERS_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Foresees what becomes of a cluster that runs, given the object as it would be and the fields that the edit changes.
+/// Previews an edit to a running cluster, given the new object and the changed fields.
 ///
 /// # Errors
-/// If the API server does not say what is there.
+/// If the live state cannot be read.
 pub(crate) async fn foresee(
     (client, http, kafka): (&Client, &reqwest::Client, &KafkaClients),
     default_image: &str,
@@ -43,7 +45,7 @@ pub(crate) async fn foresee(
     let random_id = protocol::Uuid::from_random(fastrand::u128(..)).to_string();
     let wanted = validate(object, &live, default_image, &random_id);
     let wanted = match wanted.and_then(|wanted| check_upgrade(wanted, &live)) {
-        // Who goes changes the configuration of those that stay, in the end.
+        // Removing brokers eventually changes the configuration of the rest.
         Ok(wanted) => Wanted {
             config: wanted.config_later.clone(),
             run_time: Record::next(Some(&wanted.run_time), &wanted.config_later),

@@ -1,4 +1,4 @@
-//! Edits of a cluster of three, and what is said of each.
+//! Previews of edits to a three-broker cluster.
 
 use std::collections::BTreeSet;
 
@@ -52,7 +52,7 @@ async fn an_edit_that_touches_no_broker_says_nothing() {
 }
 
 #[tokio::test]
-async fn new_brokers_get_their_share() {
+async fn reports_share_of_new_brokers() {
     let change = Change { adds: vec![3, 4], ..cluster_of_three() };
     assert_eq!(
         said(&change, &["spec.brokers.replicas"]).await,
@@ -61,7 +61,7 @@ async fn new_brokers_get_their_share() {
 }
 
 #[tokio::test]
-async fn brokers_that_go_are_emptied_first() {
+async fn reports_drain_of_removed_brokers() {
     let change = Change { removes: vec![1], ..cluster_of_three() };
     let kept = said(&change, &[]).await;
     assert_eq!(
@@ -85,7 +85,7 @@ async fn brokers_that_go_are_emptied_first() {
 }
 
 #[tokio::test]
-async fn restarts_name_the_fields_and_what_is_away_meanwhile() {
+async fn restart_preview_names_fields_and_unavailable_topics() {
     let change = Change { restarts: vec![0, 1, 2], ..cluster_of_three() };
     let fields = ["spec.config.a", "b", "c", "d", "e", "f"];
     assert_eq!(
@@ -100,7 +100,7 @@ async fn restarts_name_the_fields_and_what_is_away_meanwhile() {
 }
 
 #[test]
-fn brokers_that_do_not_answer_are_no_promise() {
+fn reports_unknown_impact_when_brokers_do_not_respond() {
     let change =
         Change { adds: vec![3], removes: vec![1], restarts: vec![0], ..cluster_of_three() };
     let toll = nobody_said(super::BROKERS_TIMEOUT);
@@ -112,7 +112,7 @@ fn brokers_that_do_not_answer_are_no_promise() {
 }
 
 #[test]
-fn a_sentence_ends_where_the_api_server_would_cut_it() {
+fn truncates_warnings_to_api_server_limit() {
     let text = stuck(&"x".repeat(400));
     assert_eq!(text.chars().count(), 256);
     assert!(text.ends_with('…'));

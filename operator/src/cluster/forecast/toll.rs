@@ -1,4 +1,4 @@
-//! What a change means for records, as the brokers say.
+//! Queries the brokers for a change's data impact.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -8,19 +8,19 @@ use futures_util::future::join_all;
 use super::change::Change;
 use crate::safety::{Answer, Brokers, Question, ReplicasAnswer, SafetyFailure};
 
-/// Most brokers that are asked one by one what stops with them.
+/// Maximum number of brokers queried individually about restart impact.
 const MAX_RESTARTS_ASKED: usize = 16;
 
 type Known<T> = Result<T, SafetyFailure>;
 
-/// What the brokers say. `None` where it was not asked.
+/// The brokers' responses. `None` means not queried.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Toll {
-    /// What all brokers hold, of which new ones get their share.
+    /// Replicas on all brokers, of which new brokers get a share.
     pub(super) all: Option<Known<ReplicasAnswer>>,
-    /// What those that go hold.
+    /// Replicas on departing brokers.
     pub(super) going: Option<Known<ReplicasAnswer>>,
-    /// Topics that have no other replica than on a broker that restarts.
+    /// Topics whose only replica is on a restarting broker.
     pub(super) silent: Option<Known<BTreeSet<String>>>,
 }
 
@@ -38,7 +38,7 @@ pub(super) async fn ask(change: &Change, brokers: &impl Brokers) -> Toll {
     toll
 }
 
-/// When the brokers took too long: a failure in the place of each answer.
+/// Returns a result in which every query timed out.
 pub(super) fn nobody_said(within: Duration) -> Toll {
     let failure = SafetyFailure::Unknown(format!("no response within {} s", within.as_secs()));
     Toll {
@@ -57,7 +57,8 @@ async fn replicas(brokers: &impl Brokers, ids: &[i32]) -> Known<ReplicasAnswer> 
 
 async fn silent(brokers: &impl Brokers, ids: &[i32]) -> Known<BTreeSet<String>> {
     let mut topics = BTreeSet::new();
-    // At once: an answer may take the active controller a heartbeat, and an edit that is made meanwhile begins again.
+    // Query concurrently. Each response can take a heartbeat interval, and a concurrent write
+    // restarts admission.
     let asked = ids.iter().take(MAX_RESTARTS_ASKED);
     let questions: Vec<_> = asked.map(|id| Question::Restart(vec![*id])).collect();
     for answer in join_all(questions.iter().map(|question| brokers.ask(question))).await {

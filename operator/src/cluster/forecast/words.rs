@@ -1,32 +1,32 @@
-//! A forecast in sentences. Pure.
+//! Formats a preview as warnings. No I/O.
 //!
-//! The API server may cut a warning after 256 characters
-//! (<https://kubernetes.io/docs/reference/access-authn-authz/extensible-admission-controllers/#response>): a sentence a
-//! matter, the important first, and lists that end.
+//! The API server may truncate warnings at 256 characters
+//! (<https://kubernetes.io/docs/reference/access-authn-authz/extensible-admission-controllers/#response>),
+//! so each covers one topic, leads with the key point, and limits its lists.
 
 use super::change::Change;
 use super::toll::Toll;
 use crate::cluster::plan::{bytes, listed};
 use crate::safety::ReplicasAnswer;
 
-/// Longest sentence, in characters.
+/// Maximum warning length in characters.
 const MAX_CHARS: usize = 256;
-/// Most names in one list.
+/// Maximum number of names in a list.
 const MAX_NAMES: usize = 4;
 
-/// The operator would not act at all.
+/// Warns that the operator would not apply the edit.
 pub(super) fn stuck(why: &str) -> String {
     shorten(format!("the operator would not act on this: {why}"))
 }
 
-/// A sentence for each matter; none if nothing would happen to any broker.
+/// Returns one warning per effect. Empty if no broker is affected.
 pub(super) fn sentences(change: &Change, toll: &Toll, edited: &[String]) -> Vec<String> {
     let all = [added(change, toll), removed(change, toll), restarted(change, edited)];
     let all = all.into_iter().flatten().chain(blocked(toll)).chain(silent(change, toll));
     all.map(shorten).collect()
 }
 
-/// Configs that running brokers take up, unless they restart anyway.
+/// Describes dynamic config changes, unless the brokers restart anyway.
 pub(super) fn at_run_time(change: &Change, keys: &[String]) -> Option<String> {
     let text = || shorten(format!("{} would change without a restart", names(keys)));
     (change.restarts.is_empty() && !keys.is_empty()).then(text)
@@ -49,7 +49,7 @@ fn added(change: &Change, toll: &Toll) -> Option<String> {
     Some(format!("{} would be added, and {share}", listed(adds)))
 }
 
-/// The part `part` of `whole` equal shares of what is held: `12 replicas (1.5 GiB)`.
+/// Formats the fraction `part / whole` of `held`: `12 replicas (1.5 GiB)`.
 fn amount(held: &ReplicasAnswer, part: u64, whole: u64) -> String {
     let share =
         |count: u64| (u128::from(count) * u128::from(part)).div_ceil(u128::from(whole.max(1)));
@@ -86,7 +86,7 @@ fn restarted(change: &Change, edited: &[String]) -> Option<String> {
     Some(format!("{} would be restarted{how}{why}", listed(restarts)))
 }
 
-/// A topic that keeps a broker from going.
+/// Describes a topic that blocks a broker's removal.
 fn blocked(toll: &Toll) -> Option<String> {
     let Some(Ok(going)) = &toll.going else { return None };
     let first = going.blocked.first()?;
@@ -98,7 +98,7 @@ fn blocked(toll: &Toll) -> Option<String> {
     Some(format!("the removal could not be completed: {topic}: {}{more}", first.message))
 }
 
-/// Topics that nobody serves while a broker restarts.
+/// Describes topics that are unavailable during a restart.
 fn silent(change: &Change, toll: &Toll) -> Option<String> {
     if change.restarts.is_empty() {
         return None;

@@ -1,4 +1,4 @@
-//! The ConfigMap that keeps it.
+//! The identity ConfigMap.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use super::{Identity, Noted};
 
 const CLUSTER_ID: &str = "clusterId";
 const VOTERS: &str = "voters";
-/// Whether the cluster has been founded; the containers of brokers read it.
+/// Key that marks the cluster as bootstrapped. Read by broker containers.
 pub(crate) const FOUNDED: &str = "founded";
 const METADATA_OFFSET: &str = "metadataOffset";
 const VOTERS_NOW: &str = "votersNow";
@@ -24,7 +24,7 @@ const TRUE: &str = "true";
 type Data = BTreeMap<String, String>;
 
 impl Identity {
-    /// Reads it; `None` if the id or the first voters are not there as they were written.
+    /// Parses the ConfigMap. Returns `None` if the ID or initial voters are missing or invalid.
     pub(crate) fn read(config_map: &ConfigMap) -> Option<Self> {
         let data = config_map.data.as_ref()?;
         let cluster_id = data.get(CLUSTER_ID).filter(|id| is_id(id))?.clone();
@@ -33,7 +33,8 @@ impl Identity {
         let list = |key: &str| data.get(key).and_then(|text| ids(text)).unwrap_or_default();
         let offset = data.get(METADATA_OFFSET).and_then(|text| text.parse().ok());
         let noted = Noted {
-            // Any other word is no permission to found a cluster either: the container would take it for an error.
+            // Any value forbids bootstrapping, since the container treats an unknown one as an
+            // error.
             founded: data.contains_key(FOUNDED),
             metadata_offset: offset.unwrap_or(0),
             voters: list(VOTERS_NOW),
@@ -66,7 +67,7 @@ impl Identity {
         all.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?))).collect()
     }
 
-    /// The object. It has no owner: it outlives the Cluster.
+    /// Builds the ConfigMap. It has no owner, so it outlives the Cluster.
     pub(crate) fn config_map(&self, cluster: &str, namespace: &str) -> ConfigMap {
         ConfigMap {
             metadata: names::labels(cluster).meta(names::identity(cluster), namespace, None),
@@ -75,7 +76,7 @@ impl Identity {
         }
     }
 
-    /// What makes this of a ConfigMap that is there: keys to set, and keys to take away. Empty if it is this already.
+    /// Returns the keys to set or remove to bring `config_map` up to date.
     pub(crate) fn changes(&self, config_map: &ConfigMap) -> BTreeMap<String, Option<String>> {
         let (wanted, none) = (self.data(), Data::new());
         let there = config_map.data.as_ref().unwrap_or(&none);
@@ -100,7 +101,7 @@ fn ids(text: &str) -> Option<Vec<i32>> {
     text.split(',').map(|id| id.trim().parse().ok().filter(|id| *id >= 0)).collect()
 }
 
-/// It becomes an argument of a process, so it must be a plain word.
+/// The ID is passed as a process argument, so it must be a plain word.
 fn is_id(text: &str) -> bool {
     !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
 }

@@ -1,14 +1,15 @@
-//! What a cluster begins with and keeps for good: its id, and who voted first; and what has been noted of it since.
+//! A cluster's permanent identity (ID and initial voters) and the facts recorded since.
 //!
-//! It is in a ConfigMap of its own, which outlives the Cluster as the volumes do: a Cluster of the same name takes both up again.
-//! Id and first voters are written once. `controller.quorum.voters` is the set with which the cluster began, because a
-//! broker with an empty disk begins with it too; who votes *now* is in the metadata log. A new cluster begins with 1, 3 or 5
-//! voters (see [`voter_count`]): its first brokers.
+//! The identity is stored in a ConfigMap that outlives the Cluster, like the volumes, and is
+//! adopted by a Cluster of the same name. The ID and initial voters are written once.
+//! `controller.quorum.voters` remains the initial set, which brokers with empty disks start from,
+//! while the metadata log holds the current voters. A new cluster's first 1, 3 or 5 brokers are its
+//! voters (see [`voter_count`]).
 //!
-//! A cluster is founded once. As soon as its active controller has answered, that is noted ([`Noted::founded`]), and each
-//! container reads it when it starts: from then on a broker with an empty volume joins the cluster, and never makes another
-//! one under the same id. Only where nothing is left of the cluster, or a person says that everything may be lost, it is
-//! founded anew.
+//! A cluster is bootstrapped once. [`Noted::founded`] is set when its active controller first
+//! responds, and containers read it at startup. From then on, a broker with an empty volume joins
+//! instead of creating a second cluster with the same ID. Bootstrapping again requires that nothing
+//! is left, or that a user accepts total data loss.
 
 mod config_map;
 mod noted;
@@ -25,32 +26,32 @@ use crate::workload::KAFKA_PORT;
 pub(crate) use config_map::FOUNDED;
 pub(crate) use noted::Noted;
 
-/// Flags by which a running broker still says what the ConfigMap said.
+/// Broker flags from which the identity can be recovered.
 const CLUSTER_ID_FLAG: &str = "--cluster-id=";
 const VOTERS_FLAG: &str = "--set=controller.quorum.voters=";
-/// Where a broker with an empty disk looks for the cluster.
+/// The servers that a broker with an empty disk contacts.
 const SERVERS_FLAG: &str = "--set=controller.quorum.bootstrap.servers=";
 
-/// What a cluster begins with.
+/// A cluster's identity.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Identity {
     pub(crate) cluster_id: String,
-    /// Ids of the first voters.
+    /// IDs of the initial voters.
     pub(crate) voters: Vec<i32>,
-    /// What has been noted since.
+    /// Facts recorded since creation.
     pub(crate) noted: Noted,
 }
 
-/// What is known of it.
+/// The result of an identity lookup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Known {
-    /// It is written down.
+    /// Already persisted.
     Written(Identity),
-    /// It is to be written down before anything else.
+    /// Must be persisted before any other change.
     New(Identity),
-    /// It is written down, and nothing else is left of the cluster: this one is to be written over it.
+    /// Must overwrite the persisted identity, since nothing else of the cluster remains.
     Anew(Identity),
-    /// There is a single broker from before there were identities, and it has not told its cluster's id yet.
+    /// A single broker that predates identities has not reported its cluster ID yet.
     Pending,
 }
 
@@ -63,22 +64,22 @@ impl Known {
     }
 }
 
-/// What there is to go by.
+/// The evidence for an identity lookup.
 #[derive(Debug)]
 pub(crate) struct Traces<'a> {
     pub(crate) config_map: Option<&'a ConfigMap>,
     pub(crate) sets: &'a [StatefulSet],
     /// Ids of the brokers that have a volume.
     pub(crate) volumes: &'a [i32],
-    /// What the status says.
+    /// The cluster ID in the status.
     pub(crate) cluster_id: Option<&'a str>,
-    /// Brokers that are to be.
+    /// The desired brokers.
     pub(crate) wanted: &'a [i32],
     /// A new id, should one be needed.
     pub(crate) random_id: &'a str,
 }
 
-/// Finds the identity, or makes one for a cluster that is new.
+/// Finds the identity, or creates one for a new cluster.
 pub(crate) fn find(cluster: &str, traces: &Traces<'_>) -> Result<Known, Verdict> {
     let first = || traces.wanted.iter().copied().take(voter_count(traces.wanted.len())).collect();
     if let Some(config_map) = traces.config_map {
@@ -100,7 +101,7 @@ pub(crate) fn find(cluster: &str, traces: &Traces<'_>) -> Result<Known, Verdict>
     }
     let is_single = !traces.volumes.is_empty() && traces.volumes.iter().all(|id| *id == 0);
     if !traces.sets.is_empty() || is_single {
-        // From before there were identities, when clusters had one broker.
+        // The cluster predates identities, so it has one broker.
         let known = traces.cluster_id.map(|id| Identity {
             cluster_id: id.to_owned(),
             voters: vec![0],
@@ -136,7 +137,7 @@ fn missing(cluster: &str) -> Verdict {
     Verdict::stalled(Reason::IdentityLost, text)
 }
 
-/// What a broker was started with.
+/// Recovers the identity from a broker's arguments.
 fn of_set(set: &StatefulSet) -> Option<Identity> {
     let args = set.spec.as_ref()?.template.spec.as_ref()?.containers.first()?.args.as_ref()?;
     let cluster_id = args.iter().find_map(|arg| arg.strip_prefix(CLUSTER_ID_FLAG))?;
@@ -144,32 +145,32 @@ fn of_set(set: &StatefulSet) -> Option<Identity> {
     Some(Identity { cluster_id: cluster_id.to_owned(), voters, noted: Noted::default() })
 }
 
-/// Ids of the brokers that a ConfigMap speaks of.
+/// Returns the broker IDs recorded in the ConfigMap.
 pub(crate) fn brokers(config_map: Option<&ConfigMap>) -> Vec<i32> {
     let identity = config_map.and_then(Identity::read);
     identity.map(|identity| identity.noted.brokers).unwrap_or_default()
 }
 
-/// The voters that a broker is to begin with, by its arguments.
+/// Parses the initial voters from a broker's arguments.
 pub(crate) fn voters_of(args: &[String]) -> Option<Vec<i32>> {
     let voters = args.iter().find_map(|arg| arg.strip_prefix(VOTERS_FLAG))?;
     voters.split(',').map(|entry| entry.split_once('@')?.0.parse().ok()).collect()
 }
 
 impl Identity {
-    /// Whether the cluster has been there although nobody has noted it, as older releases did not: a first voter's volume is gone, and
-    /// one that was made after it is there.
+    /// Detects a bootstrap that an older release did not record: an initial voter's volume is gone,
+    /// but a later one exists.
     fn has_lost_a_volume(&self, volumes: &[i32]) -> bool {
         let is_gone = |id: &i32| !volumes.contains(id) && volumes.iter().any(|later| later > id);
         self.noted.brokers.is_empty() && self.voters.iter().any(is_gone)
     }
 
-    /// Ids of those who vote, as far as that is written down.
+    /// Returns the last recorded voters.
     pub(crate) fn voters_now(&self) -> Vec<i32> {
         if self.noted.voters.is_empty() { self.voters.clone() } else { self.noted.voters.clone() }
     }
 
-    /// The same for a cluster that broker `id` founds anew, alone and with an empty disk.
+    /// Returns the identity for a new bootstrap by broker `id` alone, with an empty disk.
     pub(crate) fn founded_anew_by(&self, id: i32) -> Self {
         let noted = Noted {
             brokers: self.noted.brokers.clone(),
@@ -180,20 +181,20 @@ impl Identity {
         Self { cluster_id: self.cluster_id.clone(), voters: vec![id], noted }
     }
 
-    /// The voters that broker `id` is told to begin with. Where it began the cluster alone and others vote by now, these:
-    /// with itself alone a broker of an older release would found another cluster on an empty disk. A broker whose disk is not
-    /// empty goes by the voters in its log.
+    /// Returns the initial voters to pass to broker `id`. A sole initial voter gets the current
+    /// voters instead, since an older release would otherwise bootstrap again on an empty disk.
+    /// Brokers with data use the voters in their log.
     fn voters_for(&self, id: i32) -> Vec<i32> {
         let others: Vec<i32> = self.noted.voters.iter().copied().filter(|v| *v != id).collect();
         if self.voters == [id] && !others.is_empty() { others } else { self.voters.clone() }
     }
 
-    /// Whether broker `id` would look for others if it began with an empty disk.
+    /// Returns whether broker `id` would look for other voters when starting with an empty disk.
     pub(crate) fn names_others_to(&self, id: i32) -> bool {
         self.voters_for(id) != [id]
     }
 
-    /// The flags by which broker `id` learns it.
+    /// Returns the identity flags for broker `id`.
     pub(crate) fn args(&self, cluster: &str, namespace: &str, id: i32) -> Vec<String> {
         let voter =
             |id: &i32| format!("{id}@{}:{KAFKA_PORT}", names::host(cluster, *id, namespace));

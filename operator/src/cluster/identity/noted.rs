@@ -1,4 +1,4 @@
-//! What is noted of a cluster while it lives, beside what it began with. Pure.
+//! Facts recorded during a cluster's lifetime. No I/O.
 
 use std::collections::BTreeSet;
 
@@ -6,30 +6,32 @@ use super::Identity;
 use crate::cluster::security::Stage;
 use crate::safety::QuorumAnswer;
 
-/// What has been noted of a cluster. Nothing in it is needed to go on; each part keeps a mistake from being made.
+/// Recorded facts about a cluster. They are safeguards, not required for progress.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Noted {
-    /// Whether the cluster has been there: then no broker may found it again.
+    /// Whether the cluster has been bootstrapped, which must not happen twice.
     pub(crate) founded: bool,
-    /// Where its metadata log ended at least: whoever has less does not know the cluster.
+    /// Lower bound on the metadata log's end offset. A broker with less is out of date.
     pub(crate) metadata_offset: u64,
-    /// Ids of those who vote, if they are not the first voters any more.
+    /// The current voters, if they differ from the initial ones.
     pub(crate) voters: Vec<i32>,
-    /// Ids of its brokers, whose volumes hold the records.
+    /// IDs of the brokers whose volumes hold data.
     pub(crate) brokers: Vec<i32>,
-    /// Whether its brokers refuse writes to topics with fewer replicas than `min.insync.replicas`, as older releases do.
+    /// Whether brokers reject writes to topics with fewer replicas than `min.insync.replicas`, as
+    /// older releases do.
     pub(crate) strict: bool,
-    /// Whether it has had enough brokers for three copies: a write then needs two of them for good.
+    /// Whether the cluster was ever large enough for three replicas. Writes then always require
+    /// two.
     pub(crate) replicated: bool,
-    /// Whether the operator has limited what moves may take, as the spec asked.
+    /// Whether the operator has set a reassignment throttle from the spec.
     pub(crate) limited: bool,
-    /// The modes of its brokers, once it has been protected.
+    /// The brokers' security modes, once security has been enabled.
     pub(crate) security: Option<Stage>,
 }
 
 impl Identity {
-    /// What is to be noted once the active controller has said who votes. `exactly`: where the log ends now, which is worth
-    /// a write before something is deleted; else only that it has become twice as long.
+    /// Returns the facts updated from a quorum response. The log offset is recorded precisely with
+    /// `exactly`, as needed before a deletion, and otherwise only when it has doubled.
     pub(crate) fn confirmed(&self, quorum: &QuorumAnswer, exactly: bool) -> Noted {
         let known = self.noted.metadata_offset;
         let now = quorum.high_watermark;
@@ -42,8 +44,8 @@ impl Identity {
         }
     }
 
-    /// Who votes now, once the log is sure to name them: voters change by one at a time, each after the change before it has
-    /// been committed. So if two have come or gone since the beginning, one change has.
+    /// Returns the current voters once the log is certain to record a voter set. Changes commit one
+    /// at a time, so two differences imply one committed change.
     fn voters_by(&self, quorum: &QuorumAnswer) -> Vec<i32> {
         let now: BTreeSet<i32> = quorum.voters.iter().map(|voter| voter.id).collect();
         let first: BTreeSet<i32> = self.voters.iter().copied().collect();

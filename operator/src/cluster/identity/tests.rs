@@ -45,7 +45,7 @@ fn a_new_cluster_begins_with_an_odd_number_of_voters() {
 }
 
 #[test]
-fn what_is_written_down_counts_whatever_is_wanted_now() {
+fn persisted_identity_overrides_spec() {
     let noted = Noted {
         founded: true,
         metadata_offset: 7,
@@ -67,7 +67,7 @@ fn what_is_written_down_counts_whatever_is_wanted_now() {
 }
 
 #[test]
-fn a_cluster_of_which_nothing_is_left_may_be_founded_anew() {
+fn cluster_without_remains_may_bootstrap_again() {
     let noted = Noted { founded: true, brokers: vec![0], ..Noted::default() };
     let map = Identity { noted, ..identity("abc", &[0]) }.config_map("demo", "shop");
     let anew = identity("abc", &[0, 1, 2]);
@@ -79,14 +79,14 @@ fn a_cluster_of_which_nothing_is_left_may_be_founded_anew() {
 }
 
 #[test]
-fn brokers_remember_what_the_config_map_said() {
+fn recovers_identity_from_broker_arguments() {
     let written = identity("abc", &[0, 2]);
     let sets = [set(&[]), set(&written.args("demo", "shop", 1))];
     assert_eq!(find("demo", &traces(None, &sets)), Ok(Known::New(written)));
 }
 
 #[test]
-fn a_single_broker_of_old_tells_its_id_first() {
+fn waits_for_cluster_id_of_legacy_broker() {
     let sets = [set(&[])];
     assert_eq!(find("demo", &traces(None, &sets)), Ok(Known::Pending));
     let told = Traces { cluster_id: Some("old"), ..traces(None, &sets) };
@@ -96,7 +96,7 @@ fn a_single_broker_of_old_tells_its_id_first() {
 }
 
 #[test]
-fn volumes_of_an_unknown_cluster_are_not_guessed_over() {
+fn rejects_volumes_of_unknown_cluster() {
     for volumes in [&[3, 4][..], &[0, 1, 2]] {
         let volumes = Traces { volumes, ..traces(None, &[]) };
         assert_eq!(find("demo", &volumes).unwrap_err().reason(), Reason::IdentityLost);
@@ -104,7 +104,7 @@ fn volumes_of_an_unknown_cluster_are_not_guessed_over() {
 }
 
 #[test]
-fn a_broken_config_map_is_not_guessed_over() {
+fn rejects_corrupt_config_map() {
     for (id, voters) in [("", "0"), ("a b", "0"), ("abc", ""), ("abc", "0,x"), ("abc", "-1")] {
         let mut map = identity("abc", &[0]).config_map("demo", "shop");
         let data = [("clusterId", id), ("voters", voters)];
@@ -115,7 +115,7 @@ fn a_broken_config_map_is_not_guessed_over() {
 }
 
 #[test]
-fn who_began_alone_is_told_of_the_others_once_the_log_names_them() {
+fn sole_initial_voter_gets_current_voters_once_committed() {
     let mut grown = identity("abc", &[0]);
     let voters = |identity: &Identity, id| voters_of(&identity.args("demo", "shop", id)).unwrap();
     for (now, told) in [
@@ -124,7 +124,7 @@ fn who_began_alone_is_told_of_the_others_once_the_log_names_them() {
         (&[0, 1], &[0]),
         (&[0, 1, 2], &[1, 2]),
         (&[1, 2], &[1, 2]),
-        // The log names itself.
+        // The log names only this broker.
         (&[0], &[0]),
     ] {
         grown.noted = grown.confirmed(&quorum(now, 10), false);
@@ -138,7 +138,7 @@ fn who_began_alone_is_told_of_the_others_once_the_log_names_them() {
 }
 
 #[test]
-fn the_end_of_the_log_is_noted_now_and_then_and_never_goes_back() {
+fn records_log_end_sparsely_and_monotonically() {
     let mut known = identity("abc", &[0]);
     for (end, exactly, noted) in [
         (5, false, 5),
@@ -155,7 +155,7 @@ fn the_end_of_the_log_is_noted_now_and_then_and_never_goes_back() {
 }
 
 #[test]
-fn a_cluster_of_an_older_release_is_not_founded_again_by_its_first_voter() {
+fn legacy_cluster_is_not_bootstrapped_again_by_first_voter() {
     let written = identity("abc", &[0]);
     let map = written.config_map("demo", "shop");
     let founded = |volumes: &[i32]| {

@@ -11,7 +11,7 @@ fn cluster() -> Cluster {
 }
 
 #[tokio::test]
-async fn an_event_says_which_features_are_raised() {
+async fn event_lists_upgraded_features() {
     let (api, ctx) = FakeApi::start().await;
     let said = Verdict::working(Reason::Rolling, "group.version from 0 to 1");
     announce(&cluster(), &ctx, &Action::Order(Order::RaiseFeatures), &said).await;
@@ -19,7 +19,7 @@ async fn an_event_says_which_features_are_raised() {
 }
 
 #[tokio::test]
-async fn an_intent_is_published_only_if_a_person_has_to_act() {
+async fn publishes_intent_only_when_user_must_act() {
     let (api, ctx) = FakeApi::start().await;
     let cluster = cluster();
     let intend = Action::Intend(Box::default());

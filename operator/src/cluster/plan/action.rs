@@ -1,31 +1,31 @@
-//! What the plan can have done.
+//! Actions that the plan can request.
 
 use crds::Scaling;
 
 use crate::safety::Order;
 
-/// Something to do. At most one a pass.
+/// A planned action. At most one runs per reconcile.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Action {
-    /// Nothing but to write this intent down.
+    /// Only record this intent in the status.
     Intend(Box<Scaling>),
-    /// Make volumes and StatefulSets.
+    /// Create volumes and StatefulSets.
     Create(Vec<i32>),
-    /// Change StatefulSets, which restarts their pods. Several of them may stop together, and so may any of them.
+    /// Update StatefulSets, restarting their pods. Any subset of them may safely stop together.
     Replace(Vec<i32>),
-    /// Have the brokers do something.
+    /// Send a command to the brokers.
     Order(Order),
     /// Unregister a broker that is empty, then delete its StatefulSet.
     Retire(i32),
-    /// Unregister a broker that is gone, delete its volume if the spec says so.
+    /// Unregister a removed broker and optionally delete its volume.
     Forget { id: i32, delete_volume: bool },
-    /// Delete a broker's volume and its pod, so that both are made anew; the pod alone where the volume is gone, and has no UID. `anew`:
-    /// with it goes all that there is of the cluster, and the broker may found it again.
+    /// Delete a broker's volume and pod so that both are recreated, or only the pod if the volume
+    /// is gone and has no UID. The flag discards the whole cluster and allows a new bootstrap.
     Empty { id: i32, claim_uid: String, anew: bool },
 }
 
 impl Action {
-    /// Ids of brokers that stop for it.
+    /// Returns the brokers that this action stops.
     pub(super) fn stops(&self) -> &[i32] {
         match self {
             Self::Replace(ids) => ids,
@@ -34,7 +34,6 @@ impl Action {
         }
     }
 
-    /// What it is, in a word.
     pub(crate) fn name(&self) -> &'static str {
         match self {
             Self::Intend(_) => "intend",

@@ -1,11 +1,11 @@
-//! What a person may do about records that are on one volume alone, or on none, as commands.
+//! Recovery commands suggested for data with one remaining copy or none.
 
 use super::{Seen, Situation};
 use crate::cluster::names;
 use crate::labels::REPLACE_VOLUME;
 
-/// The command by which whatever only this broker's volume has, or had, is given up. What is asked for is on the claim, or on the pod where
-/// the claim is gone.
+/// Returns the command that accepts the loss of a broker's unreplicated data. It annotates the
+/// claim, or the pod if the claim is gone.
 pub(super) fn give_up(situation: &Situation, broker: &Seen) -> String {
     let object = match broker.volume {
         Some(_) => format!("pvc {}", names::volume(&situation.name, broker.id)),
@@ -14,7 +14,7 @@ pub(super) fn give_up(situation: &Situation, broker: &Seen) -> String {
     format!("kubectl annotate --overwrite {object} {REPLACE_VOLUME}=force")
 }
 
-/// Partitions of these topics, as people list them.
+/// Formats a phrase for the partitions of these topics.
 pub(super) fn partitions_of(topics: &[String]) -> String {
     match topics {
         [] => "some partitions".to_owned(),
@@ -23,7 +23,7 @@ pub(super) fn partitions_of(topics: &[String]) -> String {
     }
 }
 
-/// How partitions get a leader again of which nobody has everything that was acknowledged.
+/// Explains how to elect leaders for partitions with no complete replica.
 pub(super) fn elect(topics: &[String]) -> String {
     format!(
         "{} have no leader: an unclean election (kafka-leader-election.sh --election-type UNCLEAN) gives them one, with what is left of \
@@ -32,13 +32,13 @@ pub(super) fn elect(topics: &[String]) -> String {
     )
 }
 
-/// How a cluster of one broker begins anew.
+/// Explains how to reset a single-broker cluster.
 pub(super) fn begin_anew(situation: &Situation, broker: &Seen) -> String {
     let command = give_up(situation, broker);
     format!("to start over, without any topic or record: {command}")
 }
 
-/// How a cluster of several brokers begins anew.
+/// Explains how to reset a multi-broker cluster.
 pub(super) fn begin_all_anew(situation: &Situation) -> String {
     let identity = names::identity(&situation.name);
     format!(

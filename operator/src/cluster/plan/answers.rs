@@ -1,4 +1,4 @@
-//! What has been answered in this pass. It is thrown away with it: the next pass asks anew.
+//! Broker responses, cached for one reconcile.
 
 use std::collections::BTreeMap;
 
@@ -8,15 +8,15 @@ use crate::safety::{
     SafetyFailure,
 };
 
-/// Answers by question.
+/// Responses by query.
 #[derive(Debug, Default)]
 pub(crate) struct Answers {
     by_question: BTreeMap<Question, Result<Answer, SafetyFailure>>,
-    /// Why a vote could not be given in this pass.
+    /// The error from adding a voter.
     no_vote: Option<SafetyFailure>,
-    /// Why topics could not get another number of copies in this pass, by name.
+    /// Errors from replication factor changes, by topic.
     no_copies: BTreeMap<String, SafetyFailure>,
-    /// Why the levels of features could not be raised in this pass.
+    /// The error from raising feature levels.
     same_levels: Option<SafetyFailure>,
 }
 
@@ -25,7 +25,7 @@ impl Answers {
         self.by_question.insert(question, answer);
     }
 
-    /// An action failed that the plan can do without: see [`super::spared`].
+    /// Records the failure of an optional action. See [`super::spared`].
     pub(crate) fn learn_spared(&mut self, action: &Action, failure: SafetyFailure) {
         match action {
             Action::Order(Order::Resize { topic, .. }) => {
@@ -44,8 +44,8 @@ impl Answers {
         self.no_copies.get(topic)
     }
 
-    /// What a cluster that is ready otherwise lacks, because a step or a question failed that the plan can do without. The brokers' reason
-    /// for too few replicas is left out: it may have numbers that change with every write, and each new status starts another pass.
+    /// Describes failed optional steps of an otherwise ready cluster. Omits the brokers' reason for
+    /// missing replicas, whose changing numbers would trigger a reconcile loop.
     pub(crate) fn shortcomings(&self) -> Option<String> {
         let too_few = self.no_copies.keys().map(|topic| {
             format!("topic {topic} has fewer replicas than it should; see the operator's log")
@@ -61,12 +61,12 @@ impl Answers {
         (!all.is_empty()).then(|| all.join("; "))
     }
 
-    /// Why features have lower levels than the brokers support.
+    /// Returns the error that kept feature levels from being raised.
     pub(super) fn same_levels(&self) -> Option<&SafetyFailure> {
         self.same_levels.as_ref()
     }
 
-    /// The answer, or the step that gets it. An answer to another question is none.
+    /// Returns the response, or the step that requests it. A mismatched response does not count.
     fn get<T>(
         &self,
         doing: &str,
@@ -91,7 +91,7 @@ impl Answers {
         })
     }
 
-    /// Who votes, if the active controller has said it.
+    /// Returns the quorum state, if the active controller has reported it.
     pub(crate) fn known_quorum(&self) -> Option<&QuorumAnswer> {
         match self.by_question.get(&Question::Quorum) {
             Some(Ok(Answer::Quorum(quorum))) => Some(quorum),
@@ -99,7 +99,7 @@ impl Answers {
         }
     }
 
-    /// Whether the brokers that answer say that nobody leads who could.
+    /// Returns whether the responding brokers report that there is no active controller.
     pub(super) fn are_leaderless(&self, question: &Question) -> bool {
         matches!(self.by_question.get(question), Some(Err(SafetyFailure::Leaderless(_))))
     }
@@ -118,7 +118,7 @@ impl Answers {
         })
     }
 
-    /// How many copies a topic has; `None` if there is no such topic.
+    /// Returns a topic's replication, or `None` if it does not exist.
     pub(super) fn copies(&self, doing: &str, topic: &str) -> Result<Option<Copies>, Step> {
         self.get(doing, Question::Copies(topic.to_owned()), |answer| match answer {
             Answer::Copies(copies) => Some(*copies),
@@ -126,7 +126,7 @@ impl Answers {
         })
     }
 
-    /// The levels of features that the cluster has agreed on.
+    /// Returns the finalized feature levels.
     pub(super) fn features(&self, doing: &str) -> Result<Vec<FeatureAnswer>, Step> {
         self.get(doing, Question::Features, |answer| match answer {
             Answer::Features(answer) => Some(answer.features.clone()),

@@ -1,7 +1,7 @@
-//! Brokers that have been removed, and got something before their pods ended.
+//! Handles removed brokers that received replicas before their pods stopped.
 //!
-//! A broker runs for some seconds after it has been unregistered. Then it registers again, and a topic that is made in this time may have
-//! its only replica there. Nobody but this broker can give it away.
+//! An unregistered broker runs for a few seconds and can register again. A topic created then may
+//! have its only replica there, which only that broker can hand over.
 
 use crds::Reason;
 
@@ -10,8 +10,8 @@ use crate::cluster::names;
 use crate::safety::ReplicasAnswer;
 use crate::verdict::Verdict;
 
-/// Has a broker started again that is gone and has something alone, so that it is emptied like any other that goes. `left` is what is on
-/// all that go.
+/// Restarts a removed broker that holds the only copy of some data, to drain it. `left` covers all
+/// departing brokers.
 pub(super) fn call_back(
     situation: &Situation,
     answers: &Answers,
@@ -36,7 +36,7 @@ pub(super) fn call_back(
         ));
         replicas += alone.replicas;
     }
-    // Whatever else there is moves first.
+    // Move all other replicas first.
     if lost.is_empty() || replicas < left.replicas {
         return Ok(None);
     }
@@ -44,7 +44,7 @@ pub(super) fn call_back(
     Ok(Some(Step::Wait(Verdict::stalled(Reason::ScaleDownBlocked, text))))
 }
 
-/// Whether others would have to do without something that this broker can bring.
+/// Returns whether this broker holds data that no other broker has.
 fn has_something_alone(left: &ReplicasAnswer) -> bool {
     let lost = left.unelectable.unwrap_or(0);
     left.replicas > 0 && left.sole.is_none_or(|sole| sole > lost)

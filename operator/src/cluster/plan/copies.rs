@@ -1,5 +1,5 @@
-//! How many copies the cluster's own topics have. No object speaks of them, so nobody else gives them more when the cluster grows, or
-//! fewer where it gets smaller than they are.
+//! Adjusts the replication factor of internal topics as the cluster scales, since no Topic object
+//! manages them.
 
 use crds::Reason;
 
@@ -7,10 +7,10 @@ use super::{Action, Answers, Concern, Gate, OwnTopic, Situation, Step, act};
 use crate::safety::{Order, ReplicasAnswer, SafetyFailure};
 use crate::verdict::Verdict;
 
-/// Gives them as many copies as the configuration asks for, before anything restarts: with a single one a restart of its broker stops
-/// every group and every transaction. That it cannot be done keeps back nothing else.
+/// Raises replication to the configured factor before any restart, which would otherwise interrupt
+/// groups and transactions. Failure does not block other steps.
 pub(super) fn more(situation: &Situation, answers: &Answers) -> Concern {
-    // Where the quorum does not answer, nobody else will.
+    // If the quorum query failed, other queries would too.
     answers.known_quorum()?;
     situation.own_topics.iter().find_map(|topic| more_of(topic, situation, answers))
 }
@@ -28,7 +28,7 @@ fn more_of(topic: &OwnTopic, situation: &Situation, answers: &Answers) -> Concer
     (copies.fewest < wanted).then(|| resize(topic, wanted, Reason::ScalingUp))
 }
 
-/// Takes away those for which there will be no broker: nobody else could, and the removal would never end.
+/// Lowers replication to the remaining broker count, without which a scale-down never finishes.
 pub(super) fn fewer(
     situation: &Situation,
     answers: &Answers,

@@ -1,5 +1,5 @@
-//! Volumes that somebody has deleted, as `kubectl delete pvc` does, without asking for a replacement. Kubernetes keeps such a volume
-//! until its pod stops, so no restart may come before a person has said what is to become of it.
+//! Handles claims deleted without a replacement request, as by `kubectl delete pvc`. Kubernetes
+//! keeps them until the pod stops, so restarts are blocked until a user decides.
 
 use crds::Reason;
 
@@ -11,7 +11,7 @@ use crate::cluster::names;
 use crate::labels::REPLACE_VOLUME;
 use crate::verdict::Verdict;
 
-/// Waits while a deleted volume is there only because its pod holds it.
+/// Waits while a terminating claim is held only by its pod.
 pub(super) fn held_by_pod(situation: &Situation) -> Concern {
     let held = || situation.staying().filter(|b| b.is_last_hold());
     let Some(broker) = held().find(|b| replace::wish(situation, b).is_none()) else {
@@ -37,8 +37,8 @@ pub(super) fn held_by_pod(situation: &Situation) -> Concern {
     Some(Step::Wait(Verdict::stalled(Reason::VolumeLost, text)))
 }
 
-/// Puts empty volumes in the places of those that are gone: of each once its broker joins the cluster with it, and does not found another
-/// one, and the others have everything that was on it.
+/// Recreates each missing volume once its broker would join rather than bootstrap, and the others
+/// have all its data.
 pub(super) fn replace_gone(situation: &Situation, answers: &Answers) -> Concern {
     let gone = situation.staying().filter(|b| b.withheld);
     let step = |broker: &Seen| {
@@ -54,7 +54,7 @@ pub(super) fn replace_gone(situation: &Situation, answers: &Answers) -> Concern 
     first_possible(gone.map(|broker| Some(step(broker))))
 }
 
-/// The only broker has lost everything that there was of the cluster.
+/// Handles total data loss on the only broker.
 fn found_anew(situation: &Situation, broker: &Seen) -> Gate<Step> {
     let (id, claim) = (broker.id, names::volume(&situation.name, broker.id));
     if broker.given_up {
@@ -69,7 +69,7 @@ fn found_anew(situation: &Situation, broker: &Seen) -> Gate<Step> {
     Err(Step::Wait(Verdict::stalled(Reason::VolumeLost, text)))
 }
 
-/// Has the claim made anew, for a volume that the other brokers fill.
+/// Recreates the claim, to be filled from the other brokers.
 fn fill_another(situation: &Situation, answers: &Answers, broker: &Seen) -> Gate<Step> {
     match emptying::may_be_made_anew(situation, answers, broker) {
         Ok(()) => replace::begin_without_claim(situation, answers, broker),
@@ -88,7 +88,8 @@ fn fill_another(situation: &Situation, answers: &Answers, broker: &Seen) -> Gate
     }
 }
 
-/// Whether too many volumes are gone for the others to agree on anything, as far as is known, and they have tried, if there are any.
+/// Returns whether too many volumes are known to be lost for a quorum, and any remaining brokers
+/// have tried to form one.
 fn is_most_of_the_quorum_gone(situation: &Situation) -> bool {
     let voters = &situation.voters;
     if voters.is_empty() || situation.staying().any(Seen::is_ready) {
@@ -98,7 +99,7 @@ fn is_most_of_the_quorum_gone(situation: &Situation) -> bool {
     left == 0 || (left * 2 <= voters.len() && situation.staying().any(Seen::has_run_for_long))
 }
 
-/// Has the broker learn that it joins the cluster, if there is one without it.
+/// Configures the broker to join, if the cluster exists without it.
 fn have_join(situation: &Situation, answers: &Answers, broker: &Seen) -> Gate<Step> {
     let (claim, pod) = (names::volume(&situation.name, broker.id), situation.pod(broker.id));
     if broker.can_join {
@@ -109,7 +110,7 @@ fn have_join(situation: &Situation, answers: &Answers, broker: &Seen) -> Gate<St
     }
     match answers.quorum(&replace::doing(broker.id)) {
         Err(step @ Step::Ask(_)) => return Err(step),
-        // That is written down in this pass.
+        // This reconcile records the quorum state.
         Ok(quorum) if quorum.voters.iter().any(|voter| voter.id != broker.id) => {
             return Err(emptying::unwritten(broker.id));
         }
@@ -123,8 +124,8 @@ fn have_join(situation: &Situation, answers: &Answers, broker: &Seen) -> Gate<St
     Err(Step::Wait(Verdict::stalled(Reason::VolumeLost, text)))
 }
 
-/// What to add about a broker that has long been running and is not ready, while no other is: its volume may be there and empty, as after
-/// the disk under it was wiped. Then it looks for a cluster that is no more.
+/// Returns a hint for a long-unready broker when no other is ready: its disk may have been wiped,
+/// leaving it to wait for a cluster that no longer exists.
 pub(super) fn perhaps_empty(situation: &Situation, broker: &Seen) -> Option<String> {
     if !broker.has_run_for_long() || situation.staying().any(Seen::is_ready) {
         return None;

@@ -1,4 +1,5 @@
-//! Whether a broker's volume may go: whether the others have what is on it, can do without the broker, and will take it back.
+//! Safety checks before deleting a volume: its data is replicated, the broker can stop, and it will
+//! rejoin.
 
 use crds::Reason;
 
@@ -9,7 +10,7 @@ use crate::cluster::names;
 use crate::safety::ReplicasAnswer;
 use crate::verdict::Verdict;
 
-/// Whether nothing is left to do before the volume goes; else what.
+/// Passes if the volume can be deleted, or returns the prerequisite step.
 pub(super) fn ready_to_go(
     situation: &Situation,
     answers: &Answers,
@@ -26,7 +27,7 @@ pub(super) fn ready_to_go(
     joins(situation, broker)
 }
 
-/// Whether the broker will join the cluster with its empty volume; else how it comes to that.
+/// Passes if the broker would join with an empty volume, or returns the step that ensures it.
 fn joins(situation: &Situation, broker: &Seen) -> Gate {
     let text = doing(broker.id);
     if broker.joins && situation.founded {
@@ -45,13 +46,13 @@ fn joins(situation: &Situation, broker: &Seen) -> Gate {
     Err(act(Action::Replace(vec![broker.id]), Reason::ReplacingVolume, text))
 }
 
-/// A broker that joins is told whom to look for.
+/// A joining broker must first be told which voters to contact.
 pub(super) fn unwritten(id: i32) -> Step {
     let text = format!("{} waits until the voters of the metadata quorum are recorded", doing(id));
     wait(Reason::ReplacingVolume, text)
 }
 
-/// Whether the others can do without what is on this broker; else what to do first.
+/// Passes if the cluster can spare this broker's data, or returns the prerequisite step.
 pub(super) fn may_be_emptied(
     situation: &Situation,
     answers: &Answers,
@@ -62,7 +63,7 @@ pub(super) fn may_be_emptied(
     let works = broker.works();
     let other = situation.away().find(|id| *id != broker.id);
     if situation.is_alone() {
-        // There is nobody who could have anything, and perhaps nobody to ask.
+        // No other broker can hold the data, and there may be none to query.
         return match request {
             Request::Anyway => Ok(()),
             Request::Safely => Err(Step::Wait(Verdict::stalled(
@@ -83,11 +84,12 @@ pub(super) fn may_be_emptied(
     if request == Request::Safely {
         elsewhere(situation, broker, &left)?;
     }
-    // One that does not run is missed already.
+    // A broker that is down is already unavailable.
     if works { may_stop(answers, broker, request, &text) } else { Ok(()) }
 }
 
-/// Whether a volume that is gone may have an empty one in its place: what it had alone may still be put back.
+/// Checks that a missing volume may be recreated empty, since its unreplicated data might still be
+/// restored.
 pub(super) fn may_be_made_anew(situation: &Situation, answers: &Answers, broker: &Seen) -> Gate {
     if broker.given_up {
         return Ok(());
@@ -96,10 +98,10 @@ pub(super) fn may_be_made_anew(situation: &Situation, answers: &Answers, broker:
     elsewhere(situation, broker, &left)
 }
 
-/// Whether everything on this broker is in sync elsewhere.
+/// Checks that all of this broker's partitions are in sync elsewhere.
 fn elsewhere(situation: &Situation, broker: &Seen, left: &ReplicasAnswer) -> Gate {
     let (text, topics) = (doing(broker.id), advice::partitions_of(&left.sole_topics));
-    // One without its volume comes back with nothing.
+    // A broker without its volume would return with no data.
     let others_come = situation.away().any(|id| id != broker.id && situation.has_volume(id));
     match left.sole {
         Some(0) => Ok(()),
@@ -129,13 +131,14 @@ fn elsewhere(situation: &Situation, broker: &Seen, left: &ReplicasAnswer) -> Gat
     }
 }
 
-/// Whether a broker that works may stop, as for a roll.
+/// Checks that a healthy broker may stop, as in a rolling update.
 fn may_stop(answers: &Answers, broker: &Seen, request: Request, text: &str) -> Gate {
     let answer = answers.restart(text, &[broker.id])?;
     if answer.safe {
         return Ok(());
     }
-    // A vote is taken away before its broker stops. Of two voters neither can be spared, and yet one has to go.
+    // The voter is removed before it stops. With two voters neither is expendable, but one must be
+    // removed.
     let few_votes = match answer.reasons.iter().any(|r| r.kind == "quorum") {
         true => answers.quorum(text)?.voters.len() < 3,
         false => false,

@@ -1,4 +1,4 @@
-//! How much has still to move, and how long that takes: at the pace so far, but not faster than the bandwidth allows.
+//! Estimates remaining reassignment time from the observed rate, capped by the throttle.
 
 use crds::Scaling;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -6,13 +6,13 @@ use k8s_openapi::jiff::Timestamp;
 
 use crate::safety::MovesAnswer;
 
-/// Most topics that the status lists.
+/// Maximum number of topics listed in the status.
 const MAX_TOPICS: usize = 20;
 
-/// Moves may need so long to begin.
+/// Time allowed for moves to start.
 const PATIENCE_SECONDS: i64 = 120;
 
-/// Takes the numbers of an answer into what is written down.
+/// Updates the scaling status from a progress response.
 pub(super) fn note(scaling: &Scaling, moves: &MovesAnswer, now: Timestamp) -> Scaling {
     let left = i64::try_from(moves.bytes_left).unwrap_or(i64::MAX);
     let mut topics: Vec<String> = moves.blocked.iter().filter_map(|b| b.topic.clone()).collect();
@@ -28,16 +28,16 @@ pub(super) fn note(scaling: &Scaling, moves: &MovesAnswer, now: Timestamp) -> Sc
     }
 }
 
-/// What moves may take.
+/// The available reassignment bandwidth.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Allowed {
-    /// Bytes a second of each broker; nothing without a limit.
+    /// Bytes per second per broker. `None` is unlimited.
     pub(super) bandwidth: Option<u64>,
-    /// Brokers that take what moves.
+    /// Number of receiving brokers.
     pub(super) receivers: usize,
 }
 
-/// In words: `12.0 MiB left, about 40 s`.
+/// Formats progress: `12.0 MiB left, about 40 s`.
 pub(super) fn words(scaling: &Scaling, allowed: Allowed, now: Timestamp) -> String {
     let left = scaling.bytes_left.unwrap_or(0);
     if let Some(rate) = allowed.bandwidth.filter(|_| is_held_up(scaling, allowed, now)) {
@@ -54,24 +54,24 @@ pub(super) fn words(scaling: &Scaling, allowed: Allowed, now: Timestamp) -> Stri
     }
 }
 
-/// Whether everything should have been copied long ago at the bandwidth, and as much is left as ever.
+/// Returns whether moves are long overdue at this bandwidth with no net progress.
 fn is_held_up(scaling: &Scaling, allowed: Allowed, now: Timestamp) -> bool {
     let (Some(left), Some(start)) = (scaling.bytes_left, &scaling.start_time) else { return false };
     let elapsed = now.duration_since(start.0).as_secs();
-    // What is on its way counts until all of it is there.
+    // A moving partition counts in full until it completes.
     let expected = allowed.seconds(left).unwrap_or(0).max(PATIENCE_SECONDS);
     left > 0 && scaling.bytes_total <= Some(left) && elapsed > expected + expected / 2
 }
 
 impl Allowed {
-    /// Seconds that so many bytes take at least.
+    /// Returns the minimum number of seconds to move `left` bytes.
     fn seconds(self, left: i64) -> Option<i64> {
         let rate = i128::from(self.bandwidth?).checked_mul(self.receivers.max(1) as i128)?;
         i64::try_from(i128::from(left) / rate.max(1)).ok().filter(|seconds| *seconds > 0)
     }
 }
 
-/// Seconds at the pace so far; nothing while there is no pace.
+/// Returns the seconds remaining at the observed rate, if there is one.
 fn seconds(scaling: &Scaling, now: Timestamp) -> Option<i64> {
     let left = scaling.bytes_left?;
     let moved = scaling.bytes_total?.checked_sub(left).filter(|moved| *moved > 0)?;
@@ -80,7 +80,7 @@ fn seconds(scaling: &Scaling, now: Timestamp) -> Option<i64> {
     i64::try_from(seconds).ok()
 }
 
-/// A number of bytes in words: `12.0 MiB`.
+/// Formats a byte count: `12.0 MiB`.
 pub(crate) fn bytes(count: i64) -> String {
     const UNITS: [&str; 4] = ["KiB", "MiB", "GiB", "TiB"];
     if count < 1024 {
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn an_estimate_needs_a_pace() {
+    fn estimate_requires_observed_rate() {
         let first = note(&Scaling::default(), &moves(10 << 20), at(100));
         assert_eq!(words(&first, FREELY, at(100)), "10.0 MiB left");
         let second = note(&first, &moves(5 << 20), at(110));
@@ -131,7 +131,7 @@ mod tests {
         let allowed = Allowed { bandwidth: Some(1 << 20), receivers: 2 };
         let first = note(&Scaling::default(), &moves(100 << 20), at(100));
         assert_eq!(words(&first, allowed, at(100)), "100.0 MiB left, about 50 s");
-        // The pace so far is slower, as it is when partitions are moved one after another.
+        // The observed rate is lower, as when partitions move sequentially.
         let second = note(&first, &moves(90 << 20), at(110));
         assert_eq!(words(&second, allowed, at(110)), "90.0 MiB left, about 90 s");
         // It was faster before the limit.
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bandwidth_below_what_is_written_is_named() {
+    fn reports_bandwidth_below_write_rate() {
         let allowed = Allowed { bandwidth: Some(1 << 20), receivers: 1 };
         let first = note(&Scaling::default(), &moves(300 << 20), at(100));
         let growing = note(&first, &moves(310 << 20), at(400));
@@ -151,13 +151,13 @@ mod tests {
         let late = note(&growing, &moves(320 << 20), at(700));
         let text = words(&late, allowed, at(700));
         assert!(text.contains("not decreasing") && text.contains("1.0 MiB per second"), "{text}");
-        // Copying has begun to win.
+        // Replication is now outpacing writes.
         let less = note(&late, &moves(200 << 20), at(800));
         assert!(words(&less, allowed, at(800)).contains("about"));
     }
 
     #[test]
-    fn sizes_and_times_read_well() {
+    fn formats_sizes_and_durations() {
         assert_eq!(bytes(1023), "1023 bytes");
         assert_eq!(bytes(1536), "1.5 KiB");
         assert_eq!(bytes(3 << 40), "3.0 TiB");

@@ -1,5 +1,5 @@
-//! Features that all brokers have to support, such as transactions: an upgrade leaves their levels as they were, so that the older image can
-//! still be started. Once every broker runs the image that the spec asks for, the levels are raised.
+//! Raises cluster-wide feature levels, such as transactions, once every broker runs the desired
+//! image. Until then they stay unchanged to allow a downgrade.
 
 use crds::Reason;
 
@@ -7,8 +7,8 @@ use super::grow::without;
 use super::{Action, Answers, Concern, Situation, Step, act};
 use crate::safety::{FeatureAnswer, Order};
 
-/// Raises the levels that are lower than the brokers support. Brokers of a release that does not know the question keep theirs, and so does a
-/// cluster in which a broker does not support the higher ones: it is tried again with the next pass, and the cluster's status says why.
+/// Raises levels to what the brokers support, skipping releases without this API. If a broker lacks
+/// support, the status reports it and the next reconcile retries.
 pub(super) fn raise(situation: &Situation, answers: &Answers) -> Concern {
     let is_rolled_out =
         situation.away().next().is_none() && situation.brokers.iter().all(|b| b.current);

@@ -1,12 +1,12 @@
-//! Brokers that should be and are not; then partitions move on to them.
+//! Creates missing brokers and moves partitions to them.
 
 use crds::{Reason, Scaling};
 
 use super::{Action, Answers, Concern, Situation, Step, act, listed, wait};
 use crate::safety::Order;
 
-/// Makes the brokers that are missing. Where others are there already, it is written down first that partitions
-/// are to move on to the new ones.
+/// Creates missing brokers. In an existing cluster, first records the intent to move partitions to
+/// them.
 pub(super) fn create(situation: &Situation) -> Concern {
     let there = |id: &i32| situation.brokers.iter().any(|b| b.id == *id);
     let missing: Vec<i32> = situation.wanted.iter().copied().filter(|id| !there(id)).collect();
@@ -27,7 +27,7 @@ pub(super) fn create(situation: &Situation) -> Concern {
         };
         return Some(act(Action::Intend(Box::new(intent)), Reason::Applying, text));
     }
-    // What is still being deleted would take its successor with it.
+    // An ongoing deletion would also remove the successor.
     let free = without(&missing, &situation.lingering);
     if free.is_empty() {
         return Some(wait(
@@ -38,14 +38,14 @@ pub(super) fn create(situation: &Situation) -> Concern {
     Some(act(Action::Create(free), Reason::Applying, text))
 }
 
-/// Moves partitions on to brokers that were added, until nothing moves.
+/// Moves partitions to added brokers until no moves remain.
 pub(super) fn spread(situation: &Situation, answers: &Answers) -> Concern {
     let adding = &situation.scaling.adding;
     if adding.is_empty() {
         return None;
     }
     if situation.brokers.len() == 1 {
-        // There is nobody to share with: what the only broker has is where it belongs.
+        // A single broker needs no rebalancing.
         let none = Action::Intend(Box::default());
         return Some(act(none, Reason::ScalingUp, "the broker is there"));
     }

@@ -1,9 +1,9 @@
-//! Which ids a cluster of so many brokers has.
+//! Broker ID selection.
 
-/// The ids that should be: those that are there, without those that the spec takes away; of them the lowest, if
-/// there are too many; and the lowest free ones beside them, if there are too few.
+/// Returns the desired IDs: the lowest `replicas` of `live` minus `remove`, padded with the lowest
+/// free IDs.
 ///
-/// It depends on what is there, and is stable: applied to its own result it gives the same.
+/// The function is idempotent when applied to its own result.
 pub(crate) fn wanted_ids(replicas: i32, remove: &[i32], live: &[i32]) -> Vec<i32> {
     let count = usize::try_from(replicas).unwrap_or(0);
     let mut ids: Vec<i32> = live.iter().copied().filter(|id| !remove.contains(id)).collect();
@@ -24,22 +24,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ids_by_what_is_there() {
+    fn selects_ids_based_on_live_brokers() {
         for (replicas, remove, live, wanted) in [
             (3, &[][..], &[][..], &[0, 1, 2][..]),
             (5, &[], &[0, 1, 2], &[0, 1, 2, 3, 4]),
-            // kubectl scale: the highest go.
+            // kubectl scale removes the highest IDs.
             (3, &[], &[0, 1, 2, 3, 4], &[0, 1, 2]),
-            // Any ids go.
+            // Specific IDs are removed.
             (3, &[1, 3], &[0, 1, 2, 3, 4], &[0, 2, 4]),
             (3, &[1, 3], &[0, 2, 3, 4], &[0, 2, 4]),
             (3, &[1, 3], &[0, 2, 4], &[0, 2, 4]),
             // One is replaced by another.
             (3, &[1], &[0, 1, 2], &[0, 2, 3]),
             (3, &[1], &[0, 1, 2, 3], &[0, 2, 3]),
-            // Somebody deleted a StatefulSet: it comes back.
+            // A deleted StatefulSet is recreated.
             (3, &[], &[0, 2], &[0, 1, 2]),
-            // More are taken away than were asked for: the count decides, and others come.
+            // Removals exceed the reduction, so new IDs make up the count.
             (2, &[0, 1], &[0, 1], &[2, 3]),
             (0, &[], &[0], &[]),
         ] {

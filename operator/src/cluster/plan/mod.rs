@@ -1,30 +1,30 @@
-//! Which brokers are started, restarted or removed next. Pure: what is there and what the brokers answer go in,
-//! one step comes out.
+//! Plans which brokers to start, restart or remove. A pure function from live state and broker
+//! responses to one step.
 //!
-//! Nothing is remembered between passes but [`Scaling`], which is in the object's status and is written *before*
-//! what it speaks of is done. So the operator may be killed anywhere: the next pass finds the intent, looks at what
-//! is there, and goes on. Every order may be given twice.
+//! The only state between reconciles is [`Scaling`], which is written to the status *before*
+//! acting. After a crash at any point, the next reconcile resumes from it. All orders are
+//! idempotent.
 //!
-//! One step a pass. First comes what brings a cluster back to work, and there a concern that waits keeps back no other, as it may wait
-//! for just that one:
-//! 1. the spec of brokers that do not work anyway is corrected: [`roll::correct`];
-//! 2. brokers that should be and are not are made: [`grow::create`];
-//! 3. volumes that are gone are made anew: [`deleted::replace_gone`];
-//! 4. a change of mind: [`shrink::reprieve`];
-//! 5. a volume that is lost, or that a person does not want any more, is replaced by an empty one: [`replace`];
-//!    one that somebody has deleted by mistake goes with its pod, so nothing is disturbed: [`deleted::held_by_pod`];
-//! 6. everybody who stays must be ready, and nobody be evicted, before anything else is disturbed: [`unready`];
-//! 7. the metadata quorum gets as many voters as it should have: [`voters::gain`];
-//! 8. a broker with a new volume gets everything that it had: [`refill`].
+//! Each reconcile takes one step. Repairs come first. A waiting repair does not block the others,
+//! since it may depend on them:
+//! 1. update brokers that are already failing: [`roll::correct`];
+//! 2. create missing brokers: [`grow::create`];
+//! 3. recreate missing volumes: [`deleted::replace_gone`];
+//! 4. cancel a reverted scale-down: [`shrink::reprieve`];
+//! 5. replace lost or unwanted volumes: [`replace`]; block restarts while an accidentally deleted
+//!    claim is held by its pod: [`deleted::held_by_pod`];
+//! 6. wait until all remaining brokers are ready and none is being evicted: [`unready`];
+//! 7. add missing voters: [`voters::gain`];
+//! 8. wait for a broker with a new volume to catch up: [`refill`].
 //!
-//! Then the rest, one after the other:
-//! 1. the cluster's own topics get as many copies as the configuration asks for: [`copies`];
-//! 2. brokers with another spec are restarted, one at a time or some of a zone together: [`roll`];
-//! 3. brokers that should not be are emptied and removed: [`shrink`]; one that does not work either, as soon as anything else waits;
-//!    one that got something while it stopped starts again for that: [`call_back`];
-//! 4. partitions move on to new brokers: [`grow::spread`];
-//! 5. the metadata quorum gets rid of voters that are too many: [`voters::lose`];
-//! 6. features get the levels that the brokers' image supports: [`features`].
+//! The remaining steps run in order:
+//! 1. adjust the replication of internal topics: [`copies`];
+//! 2. restart outdated brokers, singly or in batches within a zone: [`roll`];
+//! 3. drain and remove surplus brokers, failing ones as soon as another step waits: [`shrink`];
+//!    restart any that received data while stopping: [`call_back`];
+//! 4. move partitions to new brokers: [`grow::spread`];
+//! 5. remove surplus voters: [`voters::lose`];
+//! 6. raise feature levels: [`features`].
 
 mod action;
 mod advice;
@@ -67,26 +67,26 @@ pub(crate) use seen::{OwnTopic, Seen, Situation};
 pub(crate) use volume::{Request, Volume};
 pub(crate) use voters::voter_count;
 
-/// What comes next.
+/// The next step of the plan.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Step {
-    /// This must be known first.
+    /// Query the brokers first.
     Ask(Question),
-    /// Do this, and say so.
+    /// Execute an action and report the verdict.
     Do(Action, Verdict),
-    /// Wait for something that comes by itself, or for a person.
+    /// Wait for a transient state or user action.
     Wait(Verdict),
-    /// Nothing is to be done: the brokers are those that the spec asks for.
+    /// The brokers match the spec.
     Settled,
 }
 
-/// What a concern has to say: a step, or nothing.
+/// The step proposed by one part of the plan, if any.
 type Concern = Option<Step>;
 
-/// `Ok` where nothing stands in the way of what is to be done. Else the step that comes before it: a question, an action, or a wait.
+/// A precondition check. `Err` holds the query, action or wait that must come first.
 type Gate<T = ()> = Result<T, Step>;
 
-/// What brings a cluster back to work, by urgency.
+/// The repairs, most urgent first.
 const REPAIRS: [fn(&Situation, &Answers) -> Concern; 9] = [
     roll::correct,
     |situation, _| grow::create(situation),
@@ -99,12 +99,12 @@ const REPAIRS: [fn(&Situation, &Answers) -> Concern; 9] = [
     refill::refill,
 ];
 
-/// The next step.
+/// Plans the next step.
 pub(crate) fn next(situation: &Situation, answers: &Answers) -> Step {
     let step = by_order(situation, answers);
     let is_waiting = matches!(step, Some(Step::Wait(_)));
     let step = if is_waiting && situation.is_only_a_leaving_one_broken() {
-        // It may wait for replicas that are nowhere but on the broker that goes.
+        // The wait may be for replicas that exist only on the departing broker.
         first_possible([step, shrink::shrink(situation, answers)])
     } else {
         step
@@ -112,8 +112,8 @@ pub(crate) fn next(situation: &Situation, answers: &Answers) -> Step {
     one_at_a_time(situation, step.unwrap_or(Step::Settled))
 }
 
-/// Puts a wait in place of a step that stops a broker which works while another one, that has just become ready, could still be restarted by
-/// somebody else: see [`super::turns`].
+/// Delays stopping a healthy broker while a newly ready one could still be restarted externally.
+/// See [`super::turns`].
 fn one_at_a_time(situation: &Situation, step: Step) -> Step {
     let Step::Do(action, said) = &step else { return step };
     let stops = action.stops();
@@ -137,7 +137,7 @@ fn by_order(situation: &Situation, answers: &Answers) -> Concern {
         .or_else(|| features::raise(situation, answers))
 }
 
-/// The first step that can be taken now. Where there are only waits, the first that needs a person, or else the first.
+/// Returns the first actionable step. Among waits, prefers the first that needs user action.
 fn first_possible(steps: impl IntoIterator<Item = Concern>) -> Concern {
     let needs_person = |step: &Concern| matches!(step, Some(Step::Wait(Verdict::Stalled(..))));
     let mut wait = None;
@@ -161,19 +161,20 @@ fn wait(reason: Reason, text: impl Into<String>) -> Step {
     Step::Wait(Verdict::working(reason, text))
 }
 
-/// The brokers could not say.
+/// Returns the verdict for a failed safety query.
 fn unknown(doing: &str, failure: &SafetyFailure) -> Verdict {
     let text = format!("{doing}: waiting until the brokers confirm that it is safe: {failure}");
     Verdict::working(Reason::SafetyUnknown, text)
 }
 
-/// The plan and the answers do not fit together. It cannot happen, and must not end in a step.
+/// Returns the verdict for a plan that keeps querying. This is a bug and must not lead to an
+/// action.
 pub(crate) fn too_many_questions() -> Verdict {
     let odd = SafetyFailure::Unknown("planning did not converge".to_owned());
     unknown("planning the next step", &odd)
 }
 
-/// Ids as people list them.
+/// Formats IDs as a readable list.
 pub(crate) fn listed(ids: &[i32]) -> String {
     let ids: Vec<_> = ids.iter().map(ToString::to_string).collect();
     let noun = if ids.len() == 1 { "broker" } else { "brokers" };

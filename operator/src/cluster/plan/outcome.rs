@@ -1,4 +1,4 @@
-//! What to write down after an action, given what came of it. Pure.
+//! Computes the status to record from an action's result. No I/O.
 
 use crds::{Reason, Scaling};
 use k8s_openapi::jiff::Timestamp;
@@ -9,7 +9,7 @@ use super::{Action, Situation, estimate, listed, unknown};
 use crate::safety::{Done, MovesAnswer, Order, SafetyFailure};
 use crate::verdict::Verdict;
 
-/// The intent from now on, and the verdict.
+/// Returns the updated intent and the verdict.
 pub(crate) fn outcome(
     situation: &Situation,
     action: &Action,
@@ -54,8 +54,8 @@ pub(crate) fn outcome(
     }
 }
 
-/// Why something failed that need not keep back anything else: a broker that gets a vote, a topic another number of replicas, or features
-/// higher levels.
+/// Returns the error of an optional action: adding a voter, changing replication or raising feature
+/// levels.
 pub(crate) fn spared(
     action: &Action,
     result: &Result<Done, SafetyFailure>,
@@ -102,7 +102,7 @@ fn evacuating(
     (noted, Verdict::working(Reason::ScalingDown, text))
 }
 
-/// Spreading ends when nothing moves and nothing more can.
+/// Spreading ends when no moves are running or possible.
 fn spreading(
     scaling: Scaling,
     moves: &MovesAnswer,

@@ -1,4 +1,4 @@
-//! Waits until a broker with a new volume has everything that it had.
+//! Waits for a broker with a new volume to catch up.
 
 use crds::{Reason, Replacing};
 
@@ -7,10 +7,10 @@ use super::{Answers, Concern, Gate, Seen, Situation, Step, advice, wait};
 use crate::safety::{QuorumAnswer, QuorumMember, ReplicasAnswer};
 use crate::verdict::Verdict;
 
-/// Milliseconds within which a data folder has been heard of that is in use: less than any pod needs to get another volume.
+/// A directory seen within this time is in use. Shorter than any volume replacement.
 const HEARD_MS: u64 = 2_000;
 
-/// Waits until the broker, which is ready again, has everything. Another volume may wait for that.
+/// Waits until the ready broker has caught up, which may hold back another replacement.
 pub(super) fn refill(situation: &Situation, answers: &Answers) -> Concern {
     let replacing = situation.scaling.replacing.as_ref()?;
     let is_back = |b: &&Seen| b.id == replacing.id && b.is_ready() && !b.evicted;
@@ -33,7 +33,7 @@ fn refilled(situation: &Situation, answers: &Answers, replacing: &Replacing) -> 
         Some(behind) => {
             let mut text =
                 format!("{text}: {behind} of {} replicas are not in sync yet", left.replicas);
-            // An older release counts those too that nobody can fill.
+            // Older releases also count replicas that can never catch up.
             if left.unelectable.is_none() && left.sole.is_some_and(|sole| sole > 0) {
                 text = format!("{text}; if this persists, {}", advice::elect(&left.sole_topics));
             }
@@ -46,24 +46,25 @@ fn refilled(situation: &Situation, answers: &Answers, replacing: &Replacing) -> 
     }
 }
 
-/// The broker has everything that there is. What was only on its former volume is not waited for: nobody can bring it.
+/// Ends the replacement. Data that existed only on the old volume is unrecoverable and not awaited.
 fn filled(situation: &Situation, id: i32, left: &ReplicasAnswer) -> Step {
     let text = format!("broker {id} has recovered all data");
     if left.unelectable.is_none_or(|replicas| replicas == 0) {
         return stop(situation, text);
     }
     let text = format!("{text} that others have; {}", advice::elect(&left.unelectable_topics));
-    // As a person has to act, it is published as an Event too.
+    // This requires user action, so it is also published as an Event.
     Step::Do(end(situation), Verdict::stalled(Reason::VolumeLost, text))
 }
 
-/// Whether a broker that is ready has been heard of with a new data folder; or with the old one, if a person has put that back.
+/// Returns whether the quorum has seen the ready broker with a new directory, or with the restored
+/// old one.
 fn has_joined(quorum: &QuorumAnswer, replacing: &Replacing) -> bool {
     let is_new = |folder: &QuorumMember| !replacing.directory_ids.contains(&folder.directory_id);
     folders(quorum, replacing.id).any(|folder| is_new(folder) || folder.age() < HEARD_MS)
 }
 
-/// The data folders of a broker that the quorum knows; it forgets one only some minutes after it was last heard of.
+/// Returns a broker's directories known to the quorum, which keeps inactive ones for a few minutes.
 fn folders(quorum: &QuorumAnswer, id: i32) -> impl Iterator<Item = &QuorumMember> {
     let members = quorum.observers.iter().chain(&quorum.voters);
     members.filter(move |m| m.id == id && !m.directory_id.is_empty())

@@ -1,18 +1,17 @@
-//! A broker's volume is replaced by an empty one, because a person asked for it or because it is lost, and filled again
-//! from the other brokers.
+//! Replaces a broker's volume on request or after loss, and refills it from the other brokers.
 //!
-//! | step | what makes it safe to be killed at |
+//! | step | why a crash is safe |
 //! |---|---|
-//! | it is written down which claim of which broker goes | nothing has been done |
-//! | the broker's vote is taken away, after another broker has got one where one can | as any change of the voters |
-//! | a broker that would found another cluster on an empty volume gets the StatefulSet by which it joins | it is the one that the spec asks for |
-//! | claim and pod are deleted | both are named by UID, and the others are asked anew before each of the two |
-//! | claim and pod are made anew, by the operator and the StatefulSet | they are what the spec asks for |
-//! | the vote is given back: [`super::voters::gain`] | as any change of the voters |
-//! | it is waited for until the broker has everything: [`super::refill`] | nothing is done |
+//! | record the broker and claim | nothing has changed |
+//! | remove the voter, after adding another where possible | as for any voter change |
+//! | update the StatefulSet if the broker would bootstrap on an empty volume | it matches the spec |
+//! | delete the claim and pod | both use UID preconditions, and safety is rechecked before each |
+//! | the operator and StatefulSet recreate the claim and pod | they match the spec |
+//! | add the voter again: [`super::voters::gain`] | as for any voter change |
+//! | wait for the broker to catch up: [`super::refill`] | nothing changes |
 //!
-//! One broker at a time. What the brokers do not know to be in sync elsewhere is never given up unless a person said
-//! that it may be lost; no answer is a no.
+//! One broker is replaced at a time. Data not confirmed to be in sync elsewhere is deleted only if
+//! a user accepts the loss. No response counts as unsafe.
 
 use crds::{Reason, Replacing, Scaling};
 
@@ -25,8 +24,8 @@ use super::{
 use crate::cluster::names;
 use crate::labels::REPLACE_VOLUME;
 
-/// Begins a replacement, or takes the next step of the one that is written down, until its old claim is gone. The rest comes by itself,
-/// and [`super::refill`] waits for it.
+/// Starts or advances a replacement until the old claim is gone. [`super::refill`] waits for the
+/// rest.
 pub(super) fn replace(situation: &Situation, answers: &Answers) -> Concern {
     let Some(replacing) = &situation.scaling.replacing else {
         return begin(situation, answers, |_| true);
@@ -41,20 +40,21 @@ pub(super) fn replace(situation: &Situation, answers: &Answers) -> Concern {
     let volume = broker.volume.as_ref()?;
     if volume.uid == replacing.claim_uid {
         let step = Some(empty_old(situation, answers, broker, volume).unwrap_or_else(|step| step));
-        // One that works keeps its volume until everybody else does too: another one whose volume is lost comes first.
+        // A healthy broker keeps its volume until all others are healthy. Lost volumes take
+        // priority.
         let is_first = |other: &Seen| broker.works() && broker.holds && !other.works();
         return first_possible([step, begin(situation, answers, is_first)]);
     }
-    // The new one is there, and may be lost in its turn. Before it is filled no other broker is disturbed that works.
+    // The new volume may be lost too. No other healthy broker is disrupted until it is filled.
     begin(situation, answers, |other| other.id == id || !other.works())
 }
 
-/// What is being replaced, while a pod is on its way.
+/// Describes the replacement while its pod is starting.
 pub(super) fn progress(situation: &Situation) -> Option<String> {
     situation.scaling.replacing.as_ref().map(|replacing| doing(replacing.id))
 }
 
-/// What to say of a broker whose volume is lost, and that nobody asked to replace.
+/// Describes a lost volume with no replacement request.
 pub(super) fn lost(situation: &Situation, broker: &Seen) -> Option<String> {
     let is_lost = broker.volume.as_ref().is_some_and(|volume| volume.lost);
     if !is_lost || wish(situation, broker).is_some() {
@@ -77,14 +77,14 @@ pub(super) fn doing(id: i32) -> String {
     format!("replacing the volume of broker {id}")
 }
 
-/// Whether this broker's volume is to be replaced.
+/// Returns the replacement request for a broker's volume, if any.
 pub(super) fn wish(situation: &Situation, broker: &Seen) -> Option<Request> {
     let volume = broker.volume.as_ref()?;
     let policy = situation.replace_lost && volume.lost;
     volume.request.or(policy.then_some(Request::Safely))
 }
 
-/// Begins with the first broker of these whose volume is to be replaced and may be.
+/// Starts replacing the first matching volume that is requested and safe to replace.
 fn begin(situation: &Situation, answers: &Answers, is_meant: impl Fn(&Seen) -> bool) -> Concern {
     first_possible(situation.staying().filter(|broker| is_meant(broker)).map(|broker| {
         let (request, volume) = (wish(situation, broker)?, broker.volume.as_ref()?);
@@ -109,7 +109,7 @@ fn begin_with(
     Ok(intend(situation, broker.id, volume.uid.clone(), directory_ids))
 }
 
-/// Writes down that a volume that is gone already is replaced: from then on it is as if that had been asked for.
+/// Records the replacement of an already missing volume, as if it had been requested.
 pub(super) fn begin_without_claim(
     situation: &Situation,
     answers: &Answers,
@@ -117,14 +117,14 @@ pub(super) fn begin_without_claim(
 ) -> Gate<Step> {
     let text = doing(broker.id);
     if let Some(other) = without_new_claim(situation) {
-        // What is written down lets one claim be made. It may take a person to make room for that.
+        // The record permits one claim at a time, and a user may need to free capacity for it.
         let text = format!("{text} waits until broker {other} has its new one");
         return Err(wait(Reason::ReplacingVolume, text));
     }
     let directory_ids = match answers.quorum(&text) {
         Ok(quorum) => directories(&quorum, broker.id),
         Err(step @ Step::Ask(_)) => return Err(step),
-        // The quorum may well wait for this very broker.
+        // The quorum may be waiting for this broker.
         Err(_) => Vec::new(),
     };
     Ok(intend(situation, broker.id, String::new(), directory_ids))
@@ -143,7 +143,7 @@ fn intend(situation: &Situation, id: i32, claim_uid: String, directory_ids: Vec<
     act(Action::Intend(Box::new(intent)), Reason::ReplacingVolume, doing(id))
 }
 
-/// Whether a broker's volume is about to go, as is written down.
+/// Returns whether the recorded replacement is about to delete this broker's volume.
 pub(super) fn is_about_to_go(situation: &Situation, broker: &Seen) -> bool {
     let volume = broker.volume.as_ref();
     situation.scaling.replacing.as_ref().is_some_and(|replacing| {
@@ -151,7 +151,7 @@ pub(super) fn is_about_to_go(situation: &Situation, broker: &Seen) -> bool {
     })
 }
 
-/// Has the old volume deleted once nothing is in the way.
+/// Deletes the old volume once all checks pass.
 fn empty_old(
     situation: &Situation,
     answers: &Answers,
@@ -182,12 +182,12 @@ pub(super) fn awaited_deletion(situation: &Situation, id: i32) -> String {
     )
 }
 
-/// Nothing has been deleted, and nothing will be; or everything is done.
+/// Ends a replacement that is complete or was cancelled before any deletion.
 pub(super) fn stop(situation: &Situation, text: String) -> Step {
     act(end(situation), Reason::ReplacingVolume, text)
 }
 
-/// Writes down that no volume is being replaced any more.
+/// Clears the replacement record.
 pub(super) fn end(situation: &Situation) -> Action {
     let intent = Scaling { replacing: None, ..situation.scaling.clone() };
     Action::Intend(Box::new(intent))

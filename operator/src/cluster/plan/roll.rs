@@ -1,5 +1,5 @@
-//! Brokers whose spec changed are restarted one at a time, when the brokers say that the next may go. Where the spec
-//! lets several of a zone go together, [`roll_zone`] is asked first.
+//! Rolling restarts of outdated brokers, one at a time and subject to safety checks. [`roll_zone`]
+//! is tried first if the spec allows batches.
 
 use crds::Reason;
 
@@ -8,11 +8,10 @@ use super::{
 };
 use crate::safety::{Question, RestartAnswer};
 
-/// A broker that does not work anyway gets its changed spec at once: its restart costs nothing, and a spec that
-/// cannot work must be correctable. One that is busy with its own log is left alone, and so is one that may work after
-/// all: its pod counts as unready when its node is not heard from, or when it is too busy to answer a probe in time.
+/// Updates a failing broker immediately, so that a broken spec can be corrected. Skips brokers that
+/// are recovering their logs, or that may be healthy despite an unreachable node or a slow probe.
 pub(super) fn correct(situation: &Situation, answers: &Answers) -> Concern {
-    // Who holds a deleted volume must not stop for another reason than that; who has none needs that first.
+    // Do not restart a pod that holds a terminating claim, or one that still needs a volume.
     let is_wrong = |b: &&Seen| !b.current && !b.is_ready() && !b.is_last_hold() && !b.withheld;
     first_possible(situation.staying().filter(is_wrong).map(|broker| {
         let Err(step) = may_be_corrected(situation, answers, broker) else {
@@ -24,7 +23,7 @@ pub(super) fn correct(situation: &Situation, answers: &Answers) -> Concern {
     }))
 }
 
-/// Whether a broker that is not ready does not work either; else what to do first.
+/// Passes if an unready broker is really down, or returns the prerequisite step.
 fn may_be_corrected(situation: &Situation, answers: &Answers, broker: &Seen) -> Gate {
     let pod = situation.pod(broker.id);
     if broker.unheard {
@@ -39,7 +38,7 @@ fn may_be_corrected(situation: &Situation, answers: &Answers, broker: &Seen) -> 
     if !broker.runs {
         return Ok(());
     }
-    // The others have to do without all that are not ready, whatever keeps them from it.
+    // The cluster must tolerate losing all unready brokers, whatever the cause.
     let unready: Vec<i32> =
         situation.brokers.iter().filter(|b| !b.is_ready()).map(|b| b.id).collect();
     match answers.restart(&format!("changing pod {pod}"), &unready) {
@@ -50,19 +49,19 @@ fn may_be_corrected(situation: &Situation, answers: &Answers, broker: &Seen) -> 
             Err(wait(Reason::Rolling, text))
         }
         Ok(_) => Ok(()),
-        // It is one of those that keep the cluster from working. Where nobody is heard the cluster may work all the same.
+        // The cluster is confirmed down. A mere lack of responses would not prove that.
         Err(_) if answers.are_leaderless(&Question::Restart(unready)) => Ok(()),
         Err(step) => Err(step),
     }
 }
 
-/// Restarts the next broker with a changed spec; everybody is ready. The active controller comes last, so that
-/// control moves once.
+/// Restarts the next outdated broker once all are ready. The active controller is last, so that it
+/// fails over only once.
 pub(super) fn roll(situation: &Situation, answers: &Answers) -> Concern {
     let stale: Vec<&Seen> = situation.staying().filter(|b| !b.current).collect();
     let (first, second) = (stale.first()?, stale.get(1));
     if situation.brokers.len() == 1 {
-        // Nobody could take over, so there is nothing to wait for.
+        // No other broker could take over, so there is nothing to wait for.
         return Some(restart(situation, first, ""));
     }
     if let Some(step) = roll_zone::roll(situation, answers, &stale) {
@@ -77,16 +76,16 @@ pub(super) fn roll(situation: &Situation, answers: &Answers) -> Concern {
     Some(match turn {
         Turn::Go(cost) => restart(situation, broker, &cost),
         Turn::Not(step) => step,
-        // It cannot be: nobody else could go first.
+        // Unreachable, since there is no other candidate.
         Turn::Controller => wait(Reason::Rolling, format!("{} waits", head(situation, broker))),
     })
 }
 
-/// What to do about a candidate.
+/// The decision for a restart candidate.
 enum Turn {
-    /// It may go; what that costs.
+    /// Safe to restart, with a description of the impact.
     Go(String),
-    /// It is the active controller, and others can go first.
+    /// The active controller, deferred until the others have restarted.
     Controller,
     Not(Step),
 }
@@ -104,7 +103,7 @@ fn may_go(situation: &Situation, answers: &Answers, broker: &Seen, others: bool)
         return Turn::Go(away(&answer));
     }
     if answer.reasons.iter().all(|r| r.kind == "quorum") && !answer.reasons.is_empty() {
-        // Who votes alone can hand nothing over: there is nothing to wait for.
+        // A sole voter cannot hand over, so there is nothing to wait for.
         match answers.quorum(&doing) {
             Ok(quorum) if quorum.voters.len() == 1 => return Turn::Go(away(&answer)),
             Ok(_) => {}
@@ -118,7 +117,7 @@ fn may_go(situation: &Situation, answers: &Answers, broker: &Seen, others: bool)
     Turn::Not(wait(Reason::Rolling, format!("{doing} waits: {why}{more}")))
 }
 
-/// What a restart costs that nobody can help.
+/// Describes the unavoidable impact of a restart.
 fn away(answer: &RestartAnswer) -> String {
     match answer.unavoidable.len() {
         0 => String::new(),
@@ -132,14 +131,14 @@ fn restart(situation: &Situation, broker: &Seen, cost: &str) -> Step {
     act(Action::Replace(vec![broker.id]), Reason::Rolling, text)
 }
 
-/// Which pod of how many.
+/// Formats the pod's position in the rolling update.
 pub(super) fn head(situation: &Situation, next: &Seen) -> String {
     let all = situation.staying().count();
     let changed = situation.staying().filter(|b| b.current).count();
     format!("rolling pod {} of {all}: {}", changed + 1, situation.pod(next.id))
 }
 
-/// How far a roll is, while one of its pods is on its way.
+/// Describes a rolling update's progress while a pod is starting.
 pub(super) fn progress(situation: &Situation) -> Option<String> {
     let all = situation.staying().count();
     let changed = situation.staying().filter(|b| b.current).count();

@@ -1,18 +1,17 @@
-//! Several brokers of one zone restart together, when the brokers say that this set may.
+//! Restarts several brokers of one zone together if the cluster confirms that this is safe.
 //!
-//! The judgement is theirs: every partition keeps its minimum of in-sync replicas, and the quorum its majority, without
-//! the whole set (`quorum::safety::may_stop`). A zone is where that is likely, as replicas are spread over zones, and
-//! where a failure of the zone itself can then cost no more than the roll does. If a set may stop, so may each part of it,
-//! and so the operator may be killed half-way.
+//! `quorum::safety::may_stop` checks that all partitions keep their minimum ISR and the quorum its
+//! majority. That is likely within a zone, since replicas span zones, and a failure of that zone
+//! costs no more than the restart. Every subset of a safe set is safe, so the operator may crash
+//! midway.
 
 use crds::Reason;
 
 use super::{Action, Answers, Concern, Seen, Situation, Step, act, roll};
 
-/// Restarts the next set, if there is one of more than one broker; else it is a single one's turn. `stale`: brokers that
-/// have another spec than they should.
+/// Restarts the next batch of `stale` brokers, if it has more than one.
 pub(super) fn roll(situation: &Situation, answers: &Answers, stale: &[&Seen]) -> Concern {
-    // A spec that cannot work must cost one broker and not several.
+    // Try the spec on one broker first, in case it is broken.
     let tried = situation.staying().any(|b| b.current);
     if situation.together < 2 || !tried {
         return None;
@@ -26,7 +25,7 @@ fn next_set(
     stale: &[&Seen],
 ) -> Result<Option<Step>, Step> {
     let [first, _, ..] = stale else { return Ok(None) };
-    // A single one's question, which it needs anyway, names the active controller.
+    // The single-broker query is needed anyway and identifies the active controller.
     let answer = answers.restart(&roll::head(situation, first), &[first.id])?;
     let Some(controller) = answer.controller else { return Ok(None) };
     let others: Vec<&Seen> = stale.iter().copied().filter(|b| b.id != controller).collect();
@@ -37,7 +36,7 @@ fn next_set(
     while set.len() > 1 {
         let doing = head(situation, zone, &set);
         let answer = answers.restart(&doing, &set)?;
-        // Another one may have become the active controller between two questions.
+        // The active controller may have changed between queries.
         let controls = answer.controller.is_none_or(|id| set.contains(&id));
         if answer.safe && !controls {
             let text = format!("{doing} restart together");
@@ -49,7 +48,7 @@ fn next_set(
     Ok(None)
 }
 
-/// Which pods of how many.
+/// Formats the batch's position in the rolling update.
 fn head(situation: &Situation, zone: &str, set: &[i32]) -> String {
     let all = situation.staying().count();
     let changed = situation.staying().filter(|b| b.current).count();

@@ -1,4 +1,4 @@
-//! What the plan knows of a cluster before it asks anybody.
+//! The planner's input state, before any broker query.
 
 use crds::Scaling;
 
@@ -6,41 +6,39 @@ use super::Volume;
 use crate::cluster::names;
 use crate::workload::PodState;
 
-/// One broker that is there.
+/// An existing broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Seen {
     pub(crate) id: i32,
-    /// Whether its StatefulSet is what the spec asks for, and its pod what the StatefulSet asks for, or about to be that.
+    /// Whether its StatefulSet matches the spec, and its pod matches or is about to.
     pub(crate) current: bool,
-    /// Whether Kubernetes is not about to replace its pod.
+    /// Whether no pod replacement is pending.
     pub(crate) rolled_out: bool,
-    /// Whether its pod stays until its turn comes, whoever changes the StatefulSet.
+    /// Whether its pod survives StatefulSet changes until its turn.
     pub(crate) keeps_pod: bool,
-    /// Whether its container runs, and not for so long that it cannot be busy with its start any more.
+    /// Whether its container is running and still within the startup period.
     pub(crate) starting: bool,
     /// Whether its eviction was granted just now.
     pub(crate) evicted: bool,
     /// Whether its container runs, ready or not, as far as is known.
     pub(crate) runs: bool,
-    /// Whether it counts as unready only because its node is not heard from.
+    /// Whether it is unready only because its node is unreachable.
     pub(crate) unheard: bool,
-    /// Its pod; `None` if there is none.
     pub(crate) pod: Option<PodState>,
-    /// Whether its pod has a node and is not being deleted: then it keeps its volume, which Kubernetes deletes only after it.
+    /// Whether its pod is scheduled and not terminating, which protects its volume from deletion.
     pub(crate) holds: bool,
     /// Whether its pod is being deleted.
     pub(crate) ending: bool,
-    /// Whether a person has said, on its pod, that what was on its volume may be lost.
+    /// Whether a pod annotation accepts the loss of its data.
     pub(crate) given_up: bool,
-    /// Whether it joins the cluster if it begins with an empty volume, and does not found another one.
+    /// Whether it would join rather than bootstrap when starting with an empty volume.
     pub(crate) joins: bool,
-    /// Whether it would, had it the StatefulSet that the spec asks for.
+    /// Whether it would join once its StatefulSet is up to date.
     pub(crate) can_join: bool,
-    /// Whether its volume is gone, and is not made anew yet.
+    /// Whether its volume is missing and must not be recreated yet.
     pub(crate) withheld: bool,
     /// Its zone, which is its rack, if it has one.
     pub(crate) zone: Option<String>,
-    /// The claim of its volume; `None` if there is none.
     pub(crate) volume: Option<Volume>,
 }
 
@@ -49,17 +47,17 @@ impl Seen {
         self.rolled_out && self.pod == Some(PodState::Ready)
     }
 
-    /// Whether it may be of use: its container runs, ready or not.
+    /// Returns whether the container is running, ready or not.
     pub(super) fn works(&self) -> bool {
         self.runs || self.is_ready()
     }
 
-    /// Whether it has been running for longer than its log could take.
+    /// Returns whether it has been running longer than log recovery should take.
     pub(super) fn has_run_for_long(&self) -> bool {
         self.runs && !self.starting && !self.unheard
     }
 
-    /// Whether its volume is there, and does not go in this moment.
+    /// Returns whether its volume exists and is not about to disappear.
     fn has_volume(&self) -> bool {
         let is_there = |volume: &Volume| !volume.lost && (!volume.deleted || self.holds);
         self.volume.as_ref().is_some_and(is_there)
@@ -71,56 +69,56 @@ impl Seen {
     }
 }
 
-/// A topic that the cluster makes itself.
+/// An internal topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct OwnTopic {
     pub(crate) name: &'static str,
-    /// Copies that it should have, if there are as many brokers.
+    /// Desired replication factor, given enough brokers.
     pub(crate) copies: usize,
 }
 
-/// What is there.
+/// The observed state of a cluster.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Situation {
     /// Name of the cluster, for messages.
     pub(crate) name: String,
-    /// Ids that the spec asks for, sorted.
+    /// Desired broker IDs, sorted.
     pub(crate) wanted: Vec<i32>,
     /// Brokers that have a StatefulSet, sorted.
     pub(crate) brokers: Vec<Seen>,
-    /// Ids that still have a pod or a StatefulSet, also one that is being deleted.
+    /// IDs with a remaining pod or StatefulSet, including terminating ones.
     pub(crate) lingering: Vec<i32>,
-    /// Ids of which there is a claim, those of former brokers included.
+    /// IDs that have a claim, including former brokers.
     pub(crate) claims: Vec<i32>,
-    /// What is on its way, as it was last written down.
+    /// The last recorded scaling operation.
     pub(crate) scaling: Scaling,
-    /// Whether it is written down that the cluster has been founded.
+    /// Whether the bootstrap has been recorded.
     pub(crate) founded: bool,
-    /// Voters with which the cluster began.
+    /// Number of initial voters.
     pub(crate) first_voters: usize,
-    /// Ids of those who vote, as far as that is written down.
+    /// The last recorded voters.
     pub(crate) voters: Vec<i32>,
-    /// Topics that the cluster makes itself.
+    /// The internal topics.
     pub(crate) own_topics: Vec<OwnTopic>,
-    /// Whether the volumes of removed brokers go.
+    /// Whether to delete the volumes of removed brokers.
     pub(crate) delete_volumes: bool,
-    /// Whether volumes that are lost are replaced without being asked.
+    /// Whether lost volumes are replaced automatically.
     pub(crate) replace_lost: bool,
     /// Whether features keep their levels after an upgrade.
     pub(crate) keep_features: bool,
-    /// Most brokers of one zone that may restart together.
+    /// Maximum number of brokers in one zone that may restart together.
     pub(crate) together: usize,
-    /// Bytes a second that moves may take of each broker.
+    /// Reassignment throttle in bytes per second per broker.
     pub(crate) bandwidth: Option<u64>,
 }
 
 impl Situation {
-    /// Brokers that are there and stay.
+    /// Returns the existing brokers that remain.
     pub(super) fn staying(&self) -> impl Iterator<Item = &Seen> {
         self.brokers.iter().filter(|b| self.wanted.contains(&b.id))
     }
 
-    /// Ids of brokers that are there and should not be.
+    /// Returns the IDs of existing brokers to remove.
     pub(super) fn leaving(&self) -> Vec<i32> {
         let ids = self.brokers.iter().map(|b| b.id);
         ids.filter(|id| !self.wanted.contains(id)).collect()
@@ -130,7 +128,7 @@ impl Situation {
         names::pod(&self.name, id)
     }
 
-    /// Whether a broker has its volume, or would have it if it were made.
+    /// Returns whether a broker has its volume, or would have one once created.
     pub(super) fn has_volume(&self, id: i32) -> bool {
         match self.brokers.iter().find(|b| b.id == id) {
             Some(broker) => broker.has_volume(),
@@ -138,12 +136,13 @@ impl Situation {
         }
     }
 
-    /// Whether there is, and should be, a single broker: nobody else has anything of the cluster.
+    /// Returns whether the cluster has and wants exactly one broker.
     pub(super) fn is_alone(&self) -> bool {
         self.brokers.len() == 1 && self.wanted.len() == 1
     }
 
-    /// Whether a broker that should not be does not work, or is gone and not forgotten yet, and all that should be do.
+    /// Returns whether all desired brokers work, while a departing one is down or awaits
+    /// unregistration.
     pub(super) fn is_only_a_leaving_one_broken(&self) -> bool {
         let is_broken = |b: &Seen| !self.wanted.contains(&b.id) && !b.is_ready();
         let is_one_broken = self.brokers.iter().any(is_broken) || self.gone().next().is_some();
@@ -157,7 +156,7 @@ impl Situation {
         self.scaling.removing.iter().copied().filter(move |id| !is_there(id))
     }
 
-    /// Ids of brokers that should be ready, and are not, or are about to stop.
+    /// Returns the desired brokers that are unready or about to stop.
     pub(super) fn away(&self) -> impl Iterator<Item = i32> {
         let works = |id: i32| self.brokers.iter().any(|b| b.id == id && b.is_ready() && !b.evicted);
         self.wanted.iter().copied().filter(move |id| !works(*id))

@@ -1,5 +1,5 @@
-//! Brokers that should not be: everything moves off them, then they stop voting, then they are unregistered and
-//! deleted, then forgotten.
+//! Scale-down: drains surplus brokers, removes their votes, unregisters and deletes them, then
+//! cleans up.
 
 use crds::{Reason, Scaling};
 
@@ -9,7 +9,7 @@ use super::{Action, Answers, Concern, Situation, Step, act, advice, copies, list
 use crate::safety::Order;
 use crate::verdict::Verdict;
 
-/// Brokers that were to go and are wanted again: the moves off them end, and partitions are to move back.
+/// Cancels the drain of brokers that are wanted again, and schedules moving partitions back.
 pub(super) fn reprieve(situation: &Situation) -> Concern {
     let wanted = |id: &i32| situation.wanted.contains(id);
     let back: Vec<i32> = situation.scaling.removing.iter().copied().filter(wanted).collect();
@@ -20,7 +20,7 @@ pub(super) fn reprieve(situation: &Situation) -> Concern {
     Some(act(Action::Order(Order::StopMoves(back)), Reason::ScalingUp, text))
 }
 
-/// The next step towards being without the brokers that should not be.
+/// Returns the next scale-down step.
 pub(super) fn shrink(situation: &Situation, answers: &Answers) -> Concern {
     let leaving = situation.leaving();
     let scaling = &situation.scaling;
@@ -53,7 +53,7 @@ fn remove(
         if let Some(step) = call_back(situation, answers, &left, text)? {
             return Ok(step);
         }
-        // Other replicas have been added by then, for the case that none of those that go is there to be elected.
+        // Other replicas have been added by now, in case no departing broker can be elected.
         if left.moving > 0 && left.unelectable == Some(left.replicas) {
             let text = format!("{text}: {}", advice::elect(&left.unelectable_topics));
             return Ok(Step::Wait(Verdict::stalled(Reason::ScaleDownBlocked, text)));

@@ -1,4 +1,4 @@
-//! Whole rolls and scalings, undisturbed, with a change of mind, and with the operator killed at every step.
+//! Complete rolling updates and scaling, including reverts and operator crashes at every step.
 
 mod call_back;
 mod copies;
@@ -17,7 +17,7 @@ use crate::verdict::Verdict;
 
 const KILLS: [Kill; 3] = [Kill::Before, Kill::Within, Kill::After];
 
-/// Which ids a cluster of five is left with.
+/// Scale-downs from five brokers and the remaining IDs.
 const REMOVALS: [(i32, &[i32], &[i32]); 5] = [
     (3, &[], &[0, 1, 2]),
     (3, &[0, 1], &[2, 3, 4]),
@@ -32,7 +32,7 @@ fn scaled(replicas: i32, remove: &[i32]) -> World {
     world
 }
 
-/// What must hold once a cluster is as its spec asks.
+/// Checks the invariants of a settled cluster.
 fn check(world: &World, ids: &[i32], what: &str) {
     assert_eq!(world.ids(), ids, "{what}");
     assert_eq!(world.scaling, Scaling::default(), "{what}");
@@ -46,7 +46,7 @@ fn check(world: &World, ids: &[i32], what: &str) {
 }
 
 #[test]
-fn any_brokers_go_after_everything_has_moved_off_them() {
+fn removes_any_brokers_after_draining_them() {
     for (replicas, remove, ids) in REMOVALS {
         let mut world = scaled(replicas, remove);
         world.run_passes();
@@ -60,7 +60,7 @@ fn any_brokers_go_after_everything_has_moved_off_them() {
 }
 
 #[test]
-fn an_operator_killed_at_any_step_goes_on_from_there() {
+fn resumes_after_operator_crash_at_any_step() {
     for (replicas, remove, ids) in REMOVALS {
         let passes = scaled(replicas, remove).run_passes();
         for kill in KILLS {
@@ -69,7 +69,7 @@ fn an_operator_killed_at_any_step_goes_on_from_there() {
                 world.run_passes_with(|pass| (pass == at).then_some(kill));
                 check(&world, ids, &format!("{replicas} without {remove:?}, {kill:?} {at}"));
             }
-            // And over and over again.
+            // Also crash repeatedly.
             let mut world = scaled(replicas, remove);
             world.run_passes_with(|pass| (pass % 2 == 0).then_some(kill));
             check(&world, ids, &format!("{replicas} without {remove:?}, {kill:?} always"));
@@ -78,7 +78,7 @@ fn an_operator_killed_at_any_step_goes_on_from_there() {
 }
 
 #[test]
-fn a_change_of_mind_at_any_step_brings_everything_back() {
+fn revert_at_any_step_restores_cluster() {
     for (replicas, remove, _) in REMOVALS {
         let passes = scaled(replicas, remove).run_passes();
         for at in 0..passes {
@@ -115,7 +115,7 @@ fn new_brokers_start_and_get_their_share_and_votes() {
 }
 
 #[test]
-fn volumes_go_only_if_the_spec_says_so() {
+fn deletes_volumes_only_when_configured() {
     let mut world = scaled(3, &[1, 3]);
     world.delete_volumes = true;
     world.run_passes_with(|pass| (pass % 3 == 0).then_some(Kill::Within));
@@ -157,7 +157,7 @@ fn a_roll_takes_one_broker_at_a_time_and_the_controller_last() {
 }
 
 #[test]
-fn a_removal_that_waits_for_an_unclean_election_says_so() {
+fn removal_reports_wait_for_unclean_election() {
     let mut world = scaled(4, &[]);
     world.unelectable.insert(4, 1);
     for _ in 0..20 {
@@ -172,7 +172,7 @@ fn a_removal_that_waits_for_an_unclean_election_says_so() {
 }
 
 #[test]
-fn nothing_restarts_or_goes_while_the_brokers_say_nothing() {
+fn restarts_and_removals_wait_for_broker_response() {
     for mut world in [World { version: 2, ..World::of(3) }, scaled(3, &[1])] {
         world.silent = true;
         let ids = world.ids();
@@ -188,7 +188,7 @@ fn nothing_restarts_or_goes_while_the_brokers_say_nothing() {
 }
 
 #[test]
-fn a_roll_says_which_pod_of_how_many_and_why_it_waits() {
+fn roll_reports_progress_and_wait_reason() {
     let mut world = World::of(3);
     world.version = 2;
     world.pass(None);
@@ -230,7 +230,7 @@ fn a_cluster_that_never_came_up_can_be_corrected() {
 }
 
 #[test]
-fn a_single_voter_that_grows_gets_company_before_it_restarts() {
+fn adds_voters_before_restarting_sole_voter() {
     // One broker becomes three, which also changes its configuration.
     let mut world = World::of(1);
     (world.replicas, world.version) = (3, 2);
@@ -240,7 +240,7 @@ fn a_single_voter_that_grows_gets_company_before_it_restarts() {
 }
 
 #[test]
-fn a_vote_that_cannot_be_given_keeps_back_nothing_but_removal() {
+fn failure_to_add_voter_blocks_only_removal() {
     let mut world = World::of(3);
     (world.replicas, world.version, world.no_votes) = (5, 2, true);
     world.run_passes();
@@ -269,7 +269,7 @@ fn a_single_broker_restarts_without_asking() {
 }
 
 #[test]
-fn a_recovery_is_left_alone_by_a_changed_spec() {
+fn spec_change_does_not_interrupt_recovery() {
     let mut world = World::of(3);
     world.pods.get_mut(&1).unwrap().recovering = true;
     world.version = 2;
@@ -284,10 +284,10 @@ fn a_recovery_is_left_alone_by_a_changed_spec() {
 }
 
 #[test]
-fn a_roll_waits_for_nodes_that_are_not_heard_from() {
+fn roll_waits_for_unreachable_nodes() {
     let mut world = World::of(5);
     world.version = 2;
-    // As after the API server was away: all work, and the control plane believes in none.
+    // As after an API server outage, all brokers work but appear unready.
     world.unheard = (0..5).collect();
     for _ in 0..10 {
         world.pass(None);
@@ -300,8 +300,8 @@ fn a_roll_waits_for_nodes_that_are_not_heard_from() {
 }
 
 #[test]
-fn a_changed_spec_waits_while_no_broker_is_heard_and_not_while_all_are_leaderless() {
-    // The operator sees neither the brokers nor, maybe, that they work: as after a failure of the cluster's DNS.
+fn spec_change_waits_for_unreachable_but_not_leaderless_brokers() {
+    // As in a DNS outage, the brokers may work although the operator cannot reach them.
     let mut world = World::of(3);
     world.version = 2;
     world.unready.extend([0, 2]);
@@ -335,7 +335,7 @@ fn a_broker_too_busy_for_its_probe_is_not_restarted_while_another_is_down() {
 }
 
 #[test]
-fn a_voter_with_an_empty_disk_votes_anew() {
+fn voter_with_empty_disk_is_added_again() {
     let mut world = World::of(3);
     world.lost.insert(2);
     world.run_passes();

@@ -1,4 +1,4 @@
-//! What is waited for while a broker is not ready.
+//! Waits for unready brokers.
 
 use crds::Reason;
 
@@ -6,7 +6,7 @@ use super::{Concern, Situation, Step, deleted, replace, roll};
 use crate::verdict::Verdict;
 use crate::workload::PodState;
 
-/// While a broker that stays is not ready, nothing else is disturbed.
+/// Blocks further disruption while a remaining broker is unready.
 pub(super) fn wait(situation: &Situation) -> Concern {
     let unready = situation.staying().find(|b| !b.is_ready() || b.evicted)?;
     let all = situation.staying().count();
@@ -20,7 +20,7 @@ pub(super) fn wait(situation: &Situation) -> Concern {
         return Some(Step::Wait(Verdict::stalled(Reason::VolumeLost, format!("{head}; {text}"))));
     }
     let verdict = match &unready.pod {
-        // Of one whose volume is to be replaced, what that waits for says more.
+        // For a broker with a pending replacement, that status is more informative.
         Some(PodState::Failing(text)) if replace::wish(situation, unready).is_none() => {
             Verdict::stalled(Reason::PodFailing, format!("{head}; pod {pod} {text}"))
         }

@@ -1,5 +1,4 @@
-//! Who votes in the metadata quorum. The operator changes it by one voter at a time, and only among brokers that
-//! have caught up.
+//! Manages the metadata quorum's voters, one change at a time and only among caught-up brokers.
 
 use crds::Reason;
 
@@ -8,10 +7,11 @@ use super::{Action, Answers, Concern, Situation, Step, act, unknown};
 use crate::safety::{Order, QuorumAnswer, QuorumMember};
 use crate::verdict::Verdict;
 
-/// Records that a broker may lack and still become a voter: it has them before the change is committed.
+/// Maximum lag of a voter candidate, in records. It catches up before the change commits.
 const MAX_LAG: u64 = 1000;
 
-/// Voters of a cluster of so many brokers. Always an odd number: one more would not survive one more failure.
+/// Returns the voter count for a cluster size. Always odd, since one more would add no fault
+/// tolerance.
 pub(crate) fn voter_count(brokers: usize) -> usize {
     match brokers {
         0..=2 => 1,
@@ -20,14 +20,13 @@ pub(crate) fn voter_count(brokers: usize) -> usize {
     }
 }
 
-/// Voters that the cluster should have now. One that began with three keeps three however large it grows: three
-/// survive a failure, and every change of the voters is one more thing to go through.
+/// Returns the desired voter count. A cluster that started with three keeps three, which tolerates
+/// one failure and avoids voter changes.
 fn target(situation: &Situation) -> usize {
     voter_count(situation.wanted.len()).min(situation.first_voters.max(3))
 }
 
-/// Gives votes to brokers while there are too few voters, once everybody is ready. That the quorum cannot be asked, or refuses, keeps
-/// back nothing else.
+/// Adds missing voters once all brokers are ready. Failure does not block other steps.
 pub(super) fn gain(situation: &Situation, answers: &Answers) -> Concern {
     if situation.away().next().is_some() {
         return None;
@@ -46,13 +45,12 @@ pub(super) fn gain(situation: &Situation, answers: &Answers) -> Concern {
     promote(situation, &quorum, Reason::ScalingUp)
 }
 
-/// A voter whose broker is back with another data folder: what it voted for is lost with the old one, and the new
-/// one has no vote yet.
+/// Finds a voter whose broker returned with a new directory, which is not a voter yet.
 fn lost_disk(quorum: &QuorumAnswer) -> Option<&QuorumMember> {
     let moved = |v: &&QuorumMember| {
         let another = |o: &QuorumMember| {
             let other = !o.directory_id.is_empty() && o.directory_id != v.directory_id;
-            // The quorum also lists, for a while, folders that came before the voter's.
+            // The quorum also lists the voter's earlier directories for a while.
             o.id == v.id && other && o.age() < v.age()
         };
         quorum.leader != Some(v.id) && quorum.observers.iter().any(another)
@@ -60,8 +58,7 @@ fn lost_disk(quorum: &QuorumAnswer) -> Option<&QuorumMember> {
     quorum.voters.iter().find(moved).filter(|_| quorum.voters.len() > 1)
 }
 
-/// Takes the vote of one broker that stays while there are too many voters: an even number of them is worse than
-/// one less.
+/// Removes one surplus voter, since an even count is worse than one fewer.
 pub(super) fn lose(situation: &Situation, answers: &Answers) -> Concern {
     let quorum = match asked(situation, answers)? {
         Ok(quorum) => quorum,
@@ -74,7 +71,7 @@ pub(super) fn lose(situation: &Situation, answers: &Answers) -> Concern {
     surplus.max_by_key(|v| v.id).map(|voter| demote(voter, Reason::ScalingDown))
 }
 
-/// The quorum of a cluster in which there is something to choose; nothing if it cannot be asked.
+/// Returns the quorum state if there is a choice of voters and the query did not fail.
 fn asked(situation: &Situation, answers: &Answers) -> Option<Result<QuorumAnswer, Step>> {
     if situation.wanted.len() < 2 {
         return None;
@@ -86,7 +83,8 @@ fn asked(situation: &Situation, answers: &Answers) -> Option<Result<QuorumAnswer
     }
 }
 
-/// Takes the vote of brokers that go, after others have got theirs. `None` if they have none.
+/// Removes departing brokers as voters, after adding replacements. Returns `None` if none of them
+/// votes.
 pub(super) fn without(
     situation: &Situation,
     answers: &Answers,
@@ -94,7 +92,7 @@ pub(super) fn without(
     text: &str,
 ) -> Result<Option<Step>, Step> {
     let quorum = answers.quorum(text)?;
-    // The active controller last: with its vote goes its lead.
+    // Remove the active controller last, since that forces an election.
     let going = quorum.voters.iter().filter(|v| going.contains(&v.id));
     let Some(voter) = going.min_by_key(|v| (quorum.leader == Some(v.id), -v.id)) else {
         return Ok(None);
@@ -118,8 +116,8 @@ pub(super) fn without(
     Ok(Some(demote(voter, Reason::ScalingDown)))
 }
 
-/// Takes the vote of a broker whose volume is about to go, after another one has got one where one can. `None` if it has
-/// none.
+/// Removes a voter before its volume is deleted, adding a replacement first if possible. Returns
+/// `None` if it is not a voter.
 pub(super) fn unvote(
     situation: &Situation,
     answers: &Answers,
@@ -152,7 +150,7 @@ fn staying<'a>(
     quorum.voters.iter().filter(|v| situation.wanted.contains(&v.id))
 }
 
-/// An observer that stays and has caught up becomes a voter, unless its volume is about to go.
+/// Promotes a remaining, caught-up observer, unless its volume is about to be deleted.
 fn promote(situation: &Situation, quorum: &QuorumAnswer, reason: Reason) -> Concern {
     let fit = |m: &&QuorumMember| {
         situation.staying().any(|b| b.id == m.id && b.is_ready() && !is_about_to_go(situation, b))

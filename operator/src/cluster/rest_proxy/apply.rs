@@ -1,4 +1,4 @@
-//! Step three: the objects reach the API server, or go.
+//! Step three: applies or deletes the objects.
 
 use crds::cluster::resource::Cluster;
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -12,7 +12,7 @@ use crate::user::Rights;
 use crate::user::worker::{self, Step};
 use crate::verdict::Verdict;
 
-/// The policy comes before the pods that need it. Returns what the API server made of the StatefulSet, or why that has to wait.
+/// Applies the policy before the pods. Returns the applied StatefulSet or the reason for waiting.
 pub(super) async fn apply(
     ctx: &Context,
     cluster: &str,

@@ -1,4 +1,4 @@
-//! Step two, pure: all objects of a proxy.
+//! Step two: builds the proxy's objects, without I/O.
 
 use std::collections::BTreeMap;
 
@@ -18,13 +18,13 @@ use crate::user::worker::Login;
 use crate::workload::{self, Image, PodPlan, Probes, StatefulSetPlan};
 use crate::{hash, schema_registry};
 
-/// Time to answer the requests that have arrived, and for consumers to leave their groups.
+/// Grace period for finishing requests and leaving consumer groups.
 const GRACE_S: i64 = 30;
 const PORTS: [(&str, i32); 1] = [("rest", PORT as i32)];
 
 #[derive(Debug)]
 pub(super) struct Children {
-    /// It has one while the brokers have: through the proxy, nobody may reach them whom they keep out.
+    /// Present whenever the brokers have a policy, so that the proxy cannot bypass it.
     pub(super) policy: Option<NetworkPolicy>,
     pub(super) services: Vec<Service>,
     pub(super) set: StatefulSet,
@@ -111,7 +111,8 @@ fn template(
 }
 
 fn args((name, namespace): (&str, &str), spec: &RestProxy, login: Option<&Login>) -> Vec<String> {
-    // It is for callers without a login, as long as there may be any. The listener for the others is in the login's file.
+    // This address serves anonymous callers while they are allowed. The login file has the
+    // authenticated listener.
     let bootstrap = match login {
         Some(login) if !login.is_optional => login.bootstrap.clone(),
         _ => cluster::bootstrap(name, namespace),
@@ -121,7 +122,8 @@ fn args((name, namespace): (&str, &str), spec: &RestProxy, login: Option<&Login>
         format!("--bootstrap={bootstrap}"),
         format!("--listen=0.0.0.0:{PORT}"),
     ];
-    // A single instance answers with the host that it was called by, which also works from outside. The kubelet fills in `$(POD_NAME)`.
+    // A single instance echoes the request's host, which also works externally. The kubelet expands
+    // `$(POD_NAME)`.
     if spec.replicas > 1 {
         args.push(format!(
             "--advertise-url={}",

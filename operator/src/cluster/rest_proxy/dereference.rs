@@ -1,4 +1,4 @@
-//! Step one: the objects that have the proxy's names, and whose they are.
+//! Step one: reads the objects with the proxy's names and checks their ownership.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{Pod, Service};
@@ -12,7 +12,7 @@ use crate::context::Context;
 use crate::user::worker::{Found, Kind};
 use crate::verdict::Verdict;
 
-/// What is there, whoever owns it.
+/// The live objects, regardless of owner.
 #[derive(Debug)]
 pub(super) struct Live {
     pub(super) set: Option<StatefulSet>,
@@ -48,7 +48,7 @@ pub(super) fn is_own(cluster: &str, object: &impl Resource) -> bool {
 }
 
 impl Live {
-    /// What to say if somebody else has an object of one of the names.
+    /// Returns a conflict if any of the objects is foreign.
     pub(super) fn conflict(&self, cluster: &str) -> Option<Verdict> {
         fn of(kind: &str, cluster: &str, object: &impl Resource) -> Option<Verdict> {
             (!is_own(cluster, object)).then(|| ownership::conflict(kind, &object.name_any()))

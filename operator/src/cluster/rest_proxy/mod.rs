@@ -1,7 +1,7 @@
-//! `spec.restProxy`: instances of `vltava rest`, which are workers as those of a SchemaRegistry are.
+//! `spec.restProxy`: `vltava rest` instances, managed like SchemaRegistry workers.
 //!
-//! They are a StatefulSet without volumes: a consumer lives in one instance, so each needs a name that its certificate has too.
-//! Nothing that goes wrong here holds the brokers back, or keeps their status from being written.
+//! They form a StatefulSet without volumes, since a consumer lives in one instance, which needs a
+//! stable name covered by its certificate. Failures here never block the brokers or their status.
 
 mod apply;
 mod build;
@@ -29,10 +29,10 @@ use crate::verdict::Verdict;
 use crate::workload::{ask_service, pods_verdict, set_state};
 
 pub(super) const CONTAINER: &str = "rest-proxy";
-/// When to look again while the proxy is on its way; events of its StatefulSet usually come first.
+/// Poll interval during changes. StatefulSet events usually arrive sooner.
 const POLL: Duration = Duration::from_secs(5);
 
-/// Adds the proxy to what a pass over the brokers has found.
+/// Reconciles the proxy and adds the result to the brokers' outcome.
 pub(super) async fn reconcile(
     object: &Cluster,
     ctx: &Context,
@@ -60,7 +60,7 @@ pub(super) async fn reconcile(
     Outcome::Found { verdict, status, again }
 }
 
-/// `None` if there is no proxy, and none is asked for.
+/// Returns `None` if no proxy exists or is requested.
 async fn pass(
     object: &Cluster,
     ctx: &Context,
@@ -91,7 +91,7 @@ async fn run(
     if let Some(conflict) = live.conflict(&name) {
         return Ok(conflict);
     }
-    // Until then the status may not say that the cluster asks for logins.
+    // Until a broker is ready, the status may not show that authentication is required.
     if live.set.is_none() && object.status.as_ref().is_none_or(|status| status.ready_replicas == 0)
     {
         return Ok(Verdict::working(Reason::ClusterNotReady, "waiting for the brokers"));

@@ -1,4 +1,4 @@
-//! Names of a REST proxy's objects. Its address is an interface: people and pipelines write it.
+//! Names of a REST proxy's objects. Its address is public API.
 
 use crds::cluster::rest_proxy::PORT;
 
@@ -19,12 +19,12 @@ pub(crate) fn headless(cluster: &str) -> String {
     format!("{}-instances", common(cluster))
 }
 
-/// Address of the API, from every namespace.
+/// Namespace-qualified URL of the API.
 pub(super) fn url(cluster: &str, namespace: &str) -> String {
     format!("http://{}.{namespace}.svc:{PORT}", common(cluster))
 }
 
-/// Address of one instance. The instance makes it `https` when it requires logins.
+/// URL of one instance, which switches to `https` when it requires authentication.
 pub(super) fn instance_url(cluster: &str, namespace: &str, pod: &str) -> String {
     format!("http://{pod}.{}.{namespace}.svc:{PORT}", headless(cluster))
 }

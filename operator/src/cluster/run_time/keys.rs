@@ -1,13 +1,14 @@
 //! Broker configs that the operator changes without a restart.
 //!
-//! Each may be a cluster-wide default in Kafka, and running brokers take it up. Some such keys are left to a roll all the same:
+//! Each is a dynamic cluster-wide default in Kafka. These dynamic keys still use a rolling restart:
 //!
-//! - Keys that together decide which records are kept. A broker that has half of an edit may delete records that both specs keep.
-//! - Limits of connections: one that refuses the operator could not be corrected.
+//! - Retention and cleanup keys. A partially applied edit could delete records that both specs
+//!   retain.
+//! - Connection limits. One that locks out the operator could not be corrected.
 //! - `producer.id.expiration.ms`: brokers of earlier releases accept the default and do not use it.
 //! - `min.insync.replicas`: its default depends on the number of brokers and on other keys.
 //!
-//! The rates of moves are not here either: Rebalances set them.
+//! Reassignment throttles are excluded too, since Rebalances set them.
 
 const KEYS: &[&str] = &[
     "compression.gzip.level",
@@ -43,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_manual_names_each_and_brokers_take_it_as_a_cluster_wide_default() {
+    fn each_key_is_documented_and_dynamic() {
         let manual = include_str!("../../../../docs/guides/operate/kubernetes.md");
         let tables = [
             include_str!("../../../../broker/src/config/table/groups.rs"),

@@ -1,8 +1,9 @@
 //! Keys of `spec.config` that change without a restart, as cluster-wide dynamic defaults.
 //!
-//! What was in the spec when brokers last restarted for their configuration is in their file, and only a restart takes it out. Keys that
-//! came later are dynamic defaults alone. The [`Record`] says which is which, and which defaults are the operator's; it is kept beside the
-//! cluster's identity, and is written before the brokers are asked.
+//! Keys present at the last config restart are in the brokers' file, and removing them requires a
+//! restart. Later keys exist only as dynamic defaults. The [`Record`] tracks both, and which
+//! defaults the operator owns. It is stored with the cluster's identity before the brokers are
+//! updated.
 
 mod keys;
 mod record;
@@ -25,7 +26,7 @@ use crate::workload::{PodState, pod_state};
 
 /// Key of the record in the ConfigMap of the cluster's identity.
 const KEY: &str = "runTimeConfigs";
-/// Longest wait for the brokers: the rest of a pass may be what brings them back.
+/// Broker timeout. Kept short, since the rest of the reconcile may be needed to repair them.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The record as it was last written.
@@ -33,7 +34,7 @@ pub(super) fn read(live: &Live) -> Option<Record> {
     serde_json::from_str(live.identity.as_ref()?.data.as_ref()?.get(KEY)?).ok()
 }
 
-/// Writes a record unless it is there; gives the ConfigMap as it is then, if it has changed.
+/// Writes the record if it changed, and then returns the updated ConfigMap.
 pub(super) async fn write(
     ctx: &Context,
     live: &Live,
@@ -46,8 +47,9 @@ pub(super) async fn write(
     api::set_data(&ctx.client, there, &changes).await
 }
 
-/// Brings the dynamic defaults to the spec, also while some brokers are away. Those that left it go only `is_settled`: until a roll is
-/// over, what was below them may be outdated. Gives what to say of a cluster that is otherwise ready, unless all is as the spec asks.
+/// Syncs dynamic defaults with the spec, even while some brokers are down. Deletes them only if
+/// `is_settled`, since the underlying static values may be stale during a rolling update. Returns a
+/// verdict if they still differ.
 pub(super) async fn apply(
     ctx: &Context,
     (wanted, live): (&Wanted, &Live),

@@ -1,4 +1,4 @@
-//! What is known of the configs that change at run time, and what follows from it. Pure.
+//! Tracks dynamic configs and plans their changes. No I/O.
 
 use std::collections::BTreeMap;
 
@@ -10,35 +10,36 @@ use crate::labels::Map;
 use crate::verdict::Verdict;
 use crate::{hash, properties};
 
-/// Most values that are remembered of a key beside the first, while brokers take none of them.
+/// Maximum number of unconfirmed values remembered per key, in addition to the first.
 const MAX_TRIED: usize = 8;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Record {
-    /// Hash of the other keys when brokers last restarted for their configuration.
+    /// Hash of the static keys at the last config restart.
     others: String,
-    /// The keys of this kind then. These values stay in the hashes of pods.
+    /// The dynamic keys at that restart. These values stay in the pod hashes.
     in_file: Map,
     /// Dynamic defaults that the spec asks for.
     asked: Map,
-    /// Values that the operator may have set. A dynamic default with another one is somebody else's.
+    /// Values that the operator may have set. Any other value was set externally.
     own: BTreeMap<String, Vec<String>>,
 }
 
-/// What is to be done with the dynamic defaults.
+/// Planned changes to the dynamic defaults.
 #[derive(Debug)]
 pub(super) struct Plan {
     /// `None` deletes.
     pub(super) changes: Vec<(String, Option<String>)>,
-    /// Keys of the spec that somebody else has set.
+    /// Spec keys that were overridden externally.
     foreign: Vec<String>,
     /// The record once the changes are made.
     pub(super) then: Record,
 }
 
 impl Record {
-    /// The record for a configuration. Where there was none, as after an upgrade of the operator, all of it is in the file.
+    /// Computes the record for `config`. Without a previous record, as after an operator upgrade,
+    /// all keys are in the file.
     pub(crate) fn next(before: Option<&Self>, config: &Map) -> Self {
         let (dynamic, others): (Map, Map) =
             config.clone().into_iter().partition(|(key, _)| keys::contains(key));
@@ -46,7 +47,7 @@ impl Record {
         let is_running = |before: &&Self| {
             before.others == others && before.in_file.keys().all(|key| dynamic.contains_key(key))
         };
-        // Brokers that restart anyway get everything, so that none is without a key for a moment.
+        // If brokers restart anyway, put all keys in the file, so that none is briefly missing.
         let in_file = before.filter(is_running).map_or(&dynamic, |before| &before.in_file).clone();
         let mut own = before.map(|before| before.own.clone()).unwrap_or_default();
         let mut asked = Map::new();
@@ -66,20 +67,20 @@ impl Record {
         Self { others, in_file, asked, own }
     }
 
-    /// What the brokers' file holds of a configuration.
+    /// Returns the part of `config` that goes in the brokers' file.
     pub(crate) fn file(&self, mut config: Map) -> Map {
         config.retain(|key, _| !keys::contains(key) || self.in_file.contains_key(key));
         config
     }
 
-    /// What of a configuration restarts brokers when it changes.
+    /// Returns the part of `config` whose changes restart brokers.
     pub(crate) fn hashed(&self, config: &Map) -> Map {
         let mut config = self.file(config.clone());
         config.extend(self.in_file.clone());
         config
     }
 
-    /// Keys whose dynamic default is another one than it was.
+    /// Returns the keys whose dynamic default changed.
     pub(crate) fn changed_since(&self, before: &Self) -> Vec<String> {
         let differs = |key: &&String| self.asked.get(*key) != before.asked.get(*key);
         self.own.keys().filter(differs).cloned().collect()
@@ -99,7 +100,8 @@ impl Record {
             if now.is_some_and(|now| !own.contains(now)) {
                 plan.foreign.extend(asked.map(|_| key.clone()));
             } else if now != asked {
-                // The broker that answered may be behind, so what was there is forgotten only when the change has been seen.
+                // The responding broker may lag, so forget the old value only after observing the
+                // change.
                 plan.changes.push((key.clone(), asked.cloned()));
                 continue;
             }
@@ -113,7 +115,7 @@ impl Record {
 }
 
 impl Plan {
-    /// What to say once the changes are made; a ready verdict is a remark.
+    /// Returns the verdict after the changes. A ready verdict is informational.
     pub(super) fn verdict(&self) -> Option<Verdict> {
         if !self.changes.is_empty() {
             return Some(Verdict::working(Reason::Applying, "spec.config is being set"));

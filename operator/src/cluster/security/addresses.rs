@@ -1,4 +1,4 @@
-//! Under which addresses clients find the brokers, on each listener of the spec. Pure.
+//! Computes the advertised addresses of custom listeners. No I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -17,11 +17,10 @@ use crate::cluster::plan::{Action, Step};
 use crate::safety::Order;
 use crate::verdict::Verdict;
 
-/// The host of a broker that advertises its node: Kubernetes puts the address in when the container starts.
+/// Placeholder for the node's address, expanded by Kubernetes at container start.
 pub(super) const NODE_HOST: &str = "$(HOST_IP)";
 const HTTPS_PORT: i32 = 443;
 
-/// A host and a port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Address {
     pub(super) host: String,
@@ -45,16 +44,17 @@ impl Address {
 /// The addresses that are known.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Addresses {
-    /// The brokers that should be, and those that still are.
+    /// Desired and still existing brokers.
     pub(super) ids: BTreeSet<i32>,
-    /// By the listener's name and the broker's id; without an id, the address that clients begin with.
+    /// Keyed by listener name and broker ID. `None` is the bootstrap address.
     known: BTreeMap<(String, Option<i32>), Address>,
     /// Services that have no address yet.
     pub(super) pending: Vec<String>,
 }
 
 impl Addresses {
-    /// Finds them by the spec and by these Services. A broker whose Service has lost its address keeps the one that it advertises.
+    /// Derives addresses from the spec and Services. A broker whose Service lost its address keeps
+    /// its current one.
     pub(super) fn find(
         listeners: &[Listener],
         cluster: (&str, &str),
@@ -83,7 +83,7 @@ impl Addresses {
         self.known.get(&(listener.name.clone(), id))
     }
 
-    /// Puts a wait in place of the step that moves partitions on to new brokers while clients could not reach those.
+    /// Delays moving partitions to new brokers until clients can reach them.
     pub(crate) fn before_spreading(&self, step: Step) -> Step {
         match (&step, self.waiting()) {
             (Step::Do(Action::Order(Order::Spread), _), Some(text)) => {
@@ -93,7 +93,7 @@ impl Addresses {
         }
     }
 
-    /// What is waited for, if a Service has no address yet.
+    /// Describes any Services that have no address yet.
     pub(crate) fn waiting(&self) -> Option<String> {
         let (first, more) = self.pending.split_first()?;
         let more =
@@ -102,7 +102,7 @@ impl Addresses {
     }
 }
 
-/// The address of one broker, or the one that clients begin with.
+/// Returns a broker or bootstrap address.
 fn address(
     listener: &Listener,
     id: Option<i32>,
@@ -129,7 +129,7 @@ fn address(
     Some(Address { host, port })
 }
 
-/// What the spec says of host and port.
+/// Returns the host and port overrides from the spec.
 fn overrides(listener: &Listener, id: Option<i32>) -> (Option<String>, Option<i32>) {
     let Some(id) = id else {
         let bootstrap = listener.bootstrap.clone().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Notes the next [`Stage`] once brokers and workers are ready for it.
+//! Records the next [`Stage`] once brokers and workers are ready for it.
 
 use client::ClientSecurity;
 use crds::Reason;
@@ -25,7 +25,7 @@ use crate::workload::{KAFKA_PORT, PodState, pod_state, set_state};
 /// The key of CreateAcls. Brokers that serve it have TLS and SASL too.
 const CREATE_ACLS: i16 = 30;
 
-/// What a cluster that is not at its goal does or waits for, and whether another stage has been noted: then the pass ends.
+/// Returns the transition's status and whether a new stage was recorded, which ends the reconcile.
 pub(crate) async fn advance(
     ctx: &Context,
     (wanted, live): (&Wanted, &Live),
@@ -51,7 +51,7 @@ pub(crate) async fn advance(
         worker
             .map(|worker| say(&format!("waiting until {worker} does not use port {port} any more")))
     } else if stage == Stage::at(SecurityMode::Required) {
-        // The policy that is there may still admit everybody to the admin port.
+        // The existing policy may still leave the admin port open to all.
         wanted.security.policy_problem.clone()
     } else {
         None
@@ -73,7 +73,7 @@ pub(crate) async fn advance(
     Ok((Some(say(&format!("{step} {}", mode_name(next.to)))), true))
 }
 
-/// Whether every broker runs in a mode, also those that are being removed.
+/// Returns whether all brokers, including departing ones, run in `mode`.
 fn is_rolled(live: &Live, mode: SecurityMode) -> bool {
     let set_is = |set: &StatefulSet| pod::mode_of_set(set) == mode && set_state(set).rolled_out;
     let pod_is =
@@ -83,7 +83,8 @@ fn is_rolled(live: &Live, mode: SecurityMode) -> bool {
         && live.pods.iter().all(pod_is)
 }
 
-/// Why the brokers cannot be protected yet. They are asked when they run the image that they are to have.
+/// Returns a verdict if the brokers cannot be secured yet. Probes them once they run the desired
+/// image.
 async fn incapable(wanted: &Wanted, live: &Live, say: impl Fn(&str) -> Verdict) -> Option<Verdict> {
     let is_current = wanted.brokers.iter().all(|broker| {
         let set = live.set(&names::broker(&wanted.name, broker.id));
@@ -110,7 +111,7 @@ async fn incapable(wanted: &Wanted, live: &Live, say: impl Fn(&str) -> Verdict) 
     })
 }
 
-/// A worker of the operator's that reaches this cluster by a port.
+/// Finds an operator-managed worker that connects to this cluster on a given port.
 async fn worker_on(
     ctx: &Context,
     wanted: &Wanted,
@@ -119,7 +120,7 @@ async fn worker_on(
     let host = names::bootstrap_host(&wanted.name, &wanted.namespace);
     let flag = format!("--bootstrap={host}:{port}");
     let uses = |pod: &PodSpec| {
-        // The REST proxy keeps the plain port for callers without a login, until the brokers take them no more.
+        // The REST proxy uses the plaintext port for anonymous callers until the brokers close it.
         let counts = |c: &&Container| port != KAFKA_PORT || c.name != rest_proxy::CONTAINER;
         pod.containers.iter().filter(counts).flat_map(|c| &c.args).any(|a| a.contains(&flag))
     };

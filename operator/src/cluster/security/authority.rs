@@ -1,4 +1,4 @@
-//! Makes a cluster's authority, and takes one step of [`Authority::next`] a pass.
+//! Creates a cluster's CA and advances [`Authority::next`] one step per reconcile.
 
 use crds::Reason;
 use crds::cluster::resource::Cluster;
@@ -14,7 +14,7 @@ use crate::drive::Reconciled as _;
 use crate::pki::authority::{self, Authority, IssueError, Phase, Progress, Requests, Signer};
 use crate::verdict::Verdict;
 
-/// Leaves in `kept` the authority as it is written down then, and what is wrong.
+/// Stores the persisted CA and any problem in `kept`.
 pub(super) async fn step(
     ctx: &Context,
     (cluster, live): (&Protected, &Live),
@@ -36,7 +36,7 @@ pub(super) async fn step(
     Ok(())
 }
 
-/// What the Cluster asks for, with the authority of the Secret that it names.
+/// Returns the Cluster's CA requests, including the CA from a user-provided Secret.
 async fn requests(
     ctx: &Context,
     cluster: &Protected,
@@ -54,7 +54,7 @@ async fn requests(
     }))
 }
 
-/// The authority as it is to be written down.
+/// Returns the CA state to persist.
 async fn next(
     ctx: &Context,
     (cluster, live): (&Protected, &Live),
@@ -86,7 +86,7 @@ async fn next(
     authority.next(requests, &progress, now).map_err(|error| unusable(&error))
 }
 
-/// Fails if somebody else has written the Secret since it was read: no key is ever overwritten unseen.
+/// Fails on a concurrent update, so that no key is silently overwritten.
 async fn write(
     ctx: &Context,
     cluster: &Protected,

@@ -1,4 +1,4 @@
-//! The one certificate that all brokers of a cluster have: its names, and when it is issued anew. No I/O.
+//! Names and renewal of the certificate shared by a cluster's brokers. No I/O.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -11,11 +11,11 @@ use crate::cluster::dereference::Live;
 use crate::cluster::names;
 use crate::pki::authority::{Authority, Facts, IssueError, Issued, Subject};
 
-/// Most names that a certificate keeps beside those that it needs.
+/// Maximum number of obsolete names kept in a certificate.
 const MAX_FORMER_NAMES: usize = 64;
 
-/// The certificate from before if it may stay, or else a new one. Where only a name is added the former names stay: brokers advertise
-/// them until their turn comes, and pods come back to their nodes.
+/// Keeps or reissues the certificate. Adding a name keeps the old ones, since brokers advertise
+/// them until restarted and pods may return to their nodes.
 pub(super) fn keep(
     cluster: &Protected,
     live: &Live,
@@ -63,12 +63,12 @@ fn server_names(cluster: &Protected, live: &Live) -> BTreeSet<String> {
             }
         }
     }
-    // As a certificate spells them.
+    // Normalize IP addresses to their certificate form.
     let spelled = |name: String| name.parse::<IpAddr>().map_or(name, |address| address.to_string());
     all.into_iter().map(spelled).collect()
 }
 
-/// The addresses of the nodes on which brokers are.
+/// Returns the addresses of the brokers' nodes.
 pub(super) fn node_addresses(live: &Live) -> BTreeSet<String> {
     live.pods.iter().filter_map(|pod| pod.status.as_ref()?.host_ip.clone()).collect()
 }

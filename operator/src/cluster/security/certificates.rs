@@ -1,4 +1,4 @@
-//! Keeps a cluster's certificates: those of its authority, which it publishes, and of its brokers.
+//! Maintains a cluster's published CA certificates and its broker certificate.
 
 use crds::cluster::resource::Cluster;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
@@ -19,13 +19,13 @@ use crate::verdict::Verdict;
 pub(crate) struct Certificates {
     pub(crate) authority: Option<Authority>,
     pub(super) brokers_not_after: Option<Timestamp>,
-    /// What a replacement waits for.
+    /// The condition that a CA replacement is waiting for.
     pub(super) waiting_for: Option<String>,
-    /// Whether the next pass has something to do that no event announces.
+    /// Whether to requeue for work that no event will trigger.
     pub(crate) is_busy: bool,
-    /// What a person has to correct. The certificates that are there stay in use meanwhile.
+    /// A problem that requires user action. Existing certificates remain in use.
     pub(crate) problem: Option<Verdict>,
-    /// Whether brokers need certificates and can have none.
+    /// Whether required broker certificates could not be issued.
     pub(crate) are_missing: bool,
 }
 
@@ -62,7 +62,7 @@ pub(crate) async fn keep_certificates(
     Ok(kept)
 }
 
-/// What to say if a person's object has a name that the cluster is about to need.
+/// Returns a conflict if a foreign object has a name that the cluster needs.
 async fn of_somebody_else(
     ctx: &Context,
     cluster: &Protected,

@@ -1,5 +1,5 @@
-//! Applies the NetworkPolicy and the objects of listeners, and deletes those that are not wanted any more. What fails here is reported
-//! and keeps no broker from being repaired.
+//! Applies the NetworkPolicy and listener objects, and deletes obsolete ones. Failures are reported
+//! but do not block broker repairs.
 
 use crds::Reason;
 use crds::cluster::resource::Cluster;
@@ -20,7 +20,7 @@ use crate::context::Context;
 use crate::drive::Reconciled as _;
 use crate::verdict::Verdict;
 
-/// Gives `wanted` the addresses that the Services have now. Says what failed first, or what is waited for.
+/// Updates `wanted` with the Services' addresses. Returns the first failure or wait.
 pub(crate) async fn expose(ctx: &Context, wanted: &mut Wanted, live: &Live) -> Option<Verdict> {
     if !wanted.security.is_concerned {
         return None;
@@ -53,7 +53,7 @@ async fn keep_policy(ctx: &Context, wanted: &Wanted) -> Result<(), Verdict> {
     kept.map_err(|failure| failure.verdict())
 }
 
-/// Puts each Service into `applied` as the API server has it then.
+/// Adds each Service to `applied` as returned by the API server.
 async fn keep_services(
     ctx: &Context,
     wanted: &Wanted,
@@ -82,7 +82,7 @@ async fn keep_services(
                 routed
             }
             Err(failure) if failure.is_answer() => Err(failure.verdict()),
-            // Each of the others would be waited for as long.
+            // The remaining requests would time out too.
             Err(failure) => return Err(failure.verdict()),
         };
         result = result.and(outcome);

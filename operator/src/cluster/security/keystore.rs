@@ -1,5 +1,5 @@
-//! The Secret that brokers mount: their certificate, whom they trust, and the certificates of listeners. Brokers read its files again
-//! when they change, so nothing here restarts one.
+//! The brokers' Secret with their certificate, trust roots and listener certificates. Brokers
+//! reload it without restarting.
 
 use crds::Reason;
 use crds::cluster::resource::Cluster;
@@ -24,13 +24,14 @@ use crate::pki::authority::{
 };
 use crate::verdict::Verdict;
 
-/// Where brokers have it.
+/// Mount path in broker pods.
 pub(super) const TLS_DIR: &str = "/etc/vltava-tls";
 /// Key and certificate in one file, as Kafka's `ssl.keystore.location` takes them.
 pub(super) const KEYSTORE: &str = "keystore.pem";
-/// What the command line in a broker's pod logs in with.
+/// Client configuration for the CLI in a broker's pod.
 pub(super) const COMMAND_CONFIG: &str = "client.properties";
-/// On a broker's pod: a hash of the Secret without its keys. The kubelet refreshes the volumes of a pod that changes, instead of within a minute or two.
+/// Pod annotation with a hash of the Secret, excluding private keys. Changing it makes the kubelet
+/// refresh the volume immediately.
 const CERTIFICATES: &str = "vltava.dev/certificates";
 
 /// The file with the key and the certificate of one listener.
@@ -49,7 +50,7 @@ pub(super) async fn delete(ctx: &Context, cluster: &Protected) -> Result<(), Api
     }
 }
 
-/// The certificate and the key of a person's Secret, or what is wrong with it.
+/// Reads the certificate and key from a user-provided Secret.
 pub(super) async fn pair(
     ctx: &Context,
     namespace: &str,
@@ -95,7 +96,7 @@ pub(super) async fn keep(
     let hash = hash::of(files.values().filter_map(|text| text.rsplit("PRIVATE KEY").next()));
     let secret = secret(cluster, files);
     if old.is_none_or(|old| old.data != secret.data) {
-        // The pods are annotated in the next pass, when their kubelets have heard of it.
+        // Annotate the pods in the next reconcile, once their kubelets have seen the Secret.
         kept.is_busy = true;
         return api::apply(&ctx.client, Cluster::MANAGER, &secret).await.map(drop);
     }
@@ -105,8 +106,8 @@ pub(super) async fn keep(
     Ok(())
 }
 
-/// The files of listeners with certificates of their own. Each stays for as long as a broker may start with it; for one that cannot be
-/// read, the one before is used, or the brokers' own.
+/// Returns the custom listener certificates, keeping each while a broker may need it. An unreadable
+/// one falls back to its previous version or the broker certificate.
 async fn listener_files(
     ctx: &Context,
     (cluster, live): (&Protected, &Live),
@@ -134,7 +135,7 @@ async fn listener_files(
     Ok(files)
 }
 
-/// A broker would not start with any other.
+/// Rejects pairs that would prevent a broker from starting.
 fn servable(secret: &str, pair: Issued) -> Result<Issued, String> {
     let keys = [
         ("ssl.keystore.type", "PEM"),

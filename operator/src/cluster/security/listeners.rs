@@ -1,4 +1,4 @@
-//! What can be wrong with `spec.listeners`. Pure.
+//! Validates `spec.listeners`. No I/O.
 
 use std::net::IpAddr;
 
@@ -11,10 +11,10 @@ use crate::workload::{ADMIN_PORT, KAFKA_PORT};
 /// Names of the operator's own listeners and ports.
 const TAKEN_NAMES: [&str; 6] = ["admin", "internal", "kafka", "mtls", "plaintext", "scram"];
 const TAKEN_PORTS: [i32; 4] = [KAFKA_PORT, SCRAM_PORT, MTLS_PORT, ADMIN_PORT];
-/// What stands for a broker's id in `advertisedHost`.
+/// The broker ID placeholder in `advertisedHost`.
 pub(super) const ID: &str = "{id}";
 
-/// The first problem, with its place.
+/// Returns the first problem with its field path.
 pub(super) fn problem(listeners: &[Listener]) -> Option<String> {
     listeners.iter().enumerate().find_map(|(nth, listener)| {
         let problem = clash(listener, &listeners[..nth]).or_else(|| incomplete(listener))?;
@@ -22,7 +22,7 @@ pub(super) fn problem(listeners: &[Listener]) -> Option<String> {
     })
 }
 
-/// Whether clients reach all brokers through one address, by host names.
+/// Returns whether the listener routes to all brokers by host name through one address.
 pub(super) fn is_routed(listener: &Listener) -> bool {
     matches!(listener.type_, ListenerType::TlsRoute | ListenerType::Ingress)
 }

@@ -1,9 +1,11 @@
-//! How a cluster is protected. [`Protection`] says all of it, and everything else here is made of that.
+//! Cluster security. Everything in this module is derived from [`Protection`].
 //!
-//! Pure: [`validate`], [`listeners`] and [`upgrade`] check the spec, [`stage`] goes from mode to mode, [`addresses`] says what brokers advertise,
-//! [`settings`] and [`pod`] are what a broker gets, [`services`], [`routes`] and [`policy`] the other objects, [`status`] what is shown.
-//! With I/O: [`certificates`] keeps, for a [`protected`] cluster, the [`authority`], and [`keystore`] the Secret with the [`broker_certificate`], [`verify`] finds how far a replacement is,
-//! [`expose`] applies the objects of listeners, [`advance`] notes the next stage; [`probe`] connects to one broker.
+//! Without I/O: [`validate`], [`listeners`] and [`upgrade`] check the spec. [`stage`] handles mode
+//! transitions, and [`addresses`] the advertised addresses. [`settings`], [`pod`], [`services`],
+//! [`routes`], [`policy`] and [`status`] build objects. With I/O: [`certificates`] maintains the
+//! [`authority`] of a [`protected`] cluster, and [`keystore`] the Secret with the
+//! [`broker_certificate`]. [`verify`] tracks CA replacement, [`expose`] applies listener objects,
+//! [`advance`] records the next stage, and [`probe`] connects to a broker.
 
 mod addresses;
 mod advance;
@@ -53,24 +55,24 @@ const MTLS_PORT: i32 = 9094;
 /// The name of the brokers' principal. No User can have it.
 const BROKER_NAME: &str = "vltava:broker";
 
-/// A cluster's whole security, checked and with every default filled in.
+/// A cluster's validated security settings, with defaults applied.
 #[derive(Clone, Debug)]
 pub(crate) struct Protection {
-    /// The mode in which it is to end.
+    /// The target mode.
     pub(super) goal: SecurityMode,
     /// The modes that brokers have now. StatefulSets are built for `stage.to`.
     pub(super) stage: Stage,
-    /// Whether it is protected, is to be, or has been. If not, it has none of the objects that are made here.
+    /// Whether security is, was or will be enabled. Otherwise this module creates no objects.
     is_concerned: bool,
     listeners: Vec<Listener>,
     pub(super) addresses: Addresses,
     super_users: Vec<String>,
     user_namespaces: Vec<String>,
-    /// The Secret of a person's authority.
+    /// The Secret of a user-provided CA.
     authority_secret: Option<String>,
     requests: Requests,
     network: NetworkRules,
-    /// Why the NetworkPolicy is not as this pass wants it.
+    /// The error from reconciling the NetworkPolicy.
     policy_problem: Option<Verdict>,
 }
 
@@ -93,27 +95,27 @@ impl Default for Protection {
 }
 
 impl Protection {
-    /// What the identity ConfigMap is to say.
+    /// Returns the stage to record in the identity ConfigMap.
     pub(super) fn noted(&self) -> Option<Stage> {
         self.is_concerned.then_some(self.stage)
     }
 
-    /// The same once the goal has been reached.
+    /// Returns these settings at the target mode.
     pub(super) fn at_goal(&self) -> Self {
         Self { stage: Stage::at(self.goal), ..self.clone() }
     }
 
-    /// Whether no broker has TLS, and none is to get it.
+    /// Returns whether no broker has or will get TLS.
     fn is_open(&self) -> bool {
         self.goal == SecurityMode::Disabled && self.stage == Stage::OPEN
     }
 
-    /// Whether no broker takes anonymous callers, and none is to.
+    /// Returns whether no broker accepts or will accept anonymous clients.
     fn stays_required(&self) -> bool {
         self.goal == SecurityMode::Required && self.stage == Stage::at(SecurityMode::Required)
     }
 
-    /// What to say of an annotation that asks the operator to change an authority of somebody else's.
+    /// Describes an ignored annotation that targets a user-provided CA.
     pub(super) fn ignored_request(&self) -> Option<String> {
         let secret = self.authority_secret.as_ref()?;
         let (annotation, what) = match (&self.requests.replace, &self.requests.renew) {
@@ -127,7 +129,7 @@ impl Protection {
         ))
     }
 
-    /// The mode that clients and workers are to go by.
+    /// Returns the mode that clients and workers should use.
     fn shown_mode(&self) -> SecurityMode {
         let all_take_plain = self.stage.most() < SecurityMode::Required;
         if all_take_plain { self.stage.least().min(self.goal) } else { self.stage.least() }
@@ -139,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_to_replace_a_persons_authority_is_said_to_have_no_effect() {
+    fn reports_ignored_replacement_of_user_provided_ca() {
         let mut protection = Protection::default();
         protection.requests.replace = Some("1".to_owned());
         assert_eq!(protection.ignored_request(), None);

@@ -1,6 +1,7 @@
-//! What the pod of a protected broker has beside that of an open one. Pure.
+//! Security additions to a broker's pod. No I/O.
 //!
-//! The keys are arguments, and not in the shared ConfigMap: a broker that starts again before its turn stays in its mode.
+//! Settings are passed as arguments instead of in the shared ConfigMap, so a broker that restarts
+//! before its turn keeps its mode.
 
 use crds::cluster::listener::Listener;
 use crds::cluster::security::SecurityMode;
@@ -16,14 +17,14 @@ use crate::cluster::names;
 use crate::cluster::validate::Wanted;
 use crate::workload::{PodPlan, field, mount};
 
-/// On the pod of a protected broker: its mode.
+/// Records a secured broker's mode on its pod.
 const MODE: &str = "vltava.dev/security";
-/// On such a pod: the listeners of the spec that it serves, as `name=host:port`, separated by commas.
+/// Records a pod's custom listeners as comma-separated `name=host:port`.
 const LISTENERS: &str = "vltava.dev/listeners";
 /// Owner and group may read.
 const FILE_MODE: i32 = 0o440;
 
-/// The arguments that protect a broker: none for an open one.
+/// Returns a broker's security arguments, if any.
 pub(crate) fn args(wanted: &Wanted, id: i32) -> Vec<String> {
     if wanted.security.stage.to == SecurityMode::Disabled {
         return Vec::new();
@@ -31,7 +32,7 @@ pub(crate) fn args(wanted: &Wanted, id: i32) -> Vec<String> {
     let host = names::host(&wanted.name, id, &wanted.namespace);
     let settings = settings::of_broker(&wanted.security, &host, &served(wanted, id));
     let arg = |(key, value): (String, String)| match key.as_str() {
-        // Its hosts have been checked, and `$(HOST_IP)` is meant for Kubernetes.
+        // The hosts are validated, and Kubernetes must expand `$(HOST_IP)`.
         "advertised.listeners" => format!("--set={key}={value}"),
         _ => format!("--set={key}={}", value.replace("$$", "$$$$").replace("$(", "$$(")),
     };
@@ -67,7 +68,8 @@ pub(crate) fn add_to_pod(pod: &mut PodPlan<'_>, wanted: &Wanted, id: i32) {
     pod.mounts.push(mount("tls", TLS_DIR, true));
 }
 
-/// The listeners for which a broker has an address. It starts without the others, so that it never waits for a load balancer.
+/// The listeners for which a broker has an address. It starts without the others, so that it never
+/// waits for a load balancer.
 fn served(wanted: &Wanted, id: i32) -> Vec<(&Listener, &Address)> {
     let security = &wanted.security;
     let with_address = |listener| Some((listener, security.addresses.get(listener, Some(id))?));
@@ -83,7 +85,7 @@ pub(super) fn mode_of_set(set: &StatefulSet) -> SecurityMode {
     template(set).map_or(SecurityMode::Disabled, mode_of)
 }
 
-/// What the broker of a StatefulSet advertises on a listener of the spec.
+/// Returns the address that a StatefulSet's broker advertises on a custom listener.
 pub(super) fn advertised_by(set: &StatefulSet, listener: &str) -> Option<Address> {
     let mut entries = annotation(template(set)?, LISTENERS)?.split(',');
     Address::read(entries.find_map(|entry| entry.strip_prefix(listener)?.strip_prefix('='))?)

@@ -1,8 +1,8 @@
-//! The NetworkPolicy of protected brokers. Pure.
+//! The NetworkPolicy of secured brokers. No I/O.
 //!
-//! **While a broker may accept anonymous callers on a port, the policy admits to that port only brokers, the operator, its workers and
-//! peers that the owner has named.** Those ports are 9092 and 9644, in every mode but `required`. Policies add up, so a rule for everybody
-//! would open a cluster that its owner's policy keeps closed.
+//! **A port that may accept anonymous clients admits only brokers, the operator, its workers and
+//! explicitly listed peers.** This applies to 9092 and 9644 in every mode except `required`.
+//! Policies are additive, so an allow-all rule would override the user's restrictions.
 //!
 //! Probes and `kubectl port-forward` come from the pod's own node, which no policy keeps out.
 
@@ -21,8 +21,8 @@ use crate::cluster::validate::Wanted;
 use crate::labels::{MANAGED_BY, Map};
 use crate::workload::{ADMIN_PORT, KAFKA_PORT};
 
-/// The policy that the cluster is to have. It is created once logins are required. It then stays until the cluster is open, because it
-/// may be all that admits the brokers to each other.
+/// Builds the policy. It is created once authentication is required and kept until security is
+/// disabled, since inter-broker traffic may depend on it.
 pub(super) fn policy(
     wanted: &Wanted,
     exists: bool,
@@ -38,7 +38,7 @@ fn build(wanted: &Wanted, operator_namespace: &str) -> NetworkPolicy {
     let (clients, scrapers) = (&security.network.clients_from, &security.network.metrics_from);
     let mut rules = vec![
         rule(&[KAFKA_PORT, ADMIN_PORT], vec![pods(labels.label_selector()), operator.clone()]),
-        // The operator tries the passwords of Users, and workers those of their callers.
+        // The operator verifies User passwords, and workers verify those of their callers.
         rule(&[SCRAM_PORT, MTLS_PORT], vec![workers.clone(), operator]),
         rule(&[SCRAM_PORT, MTLS_PORT], peers(clients)),
     ];
@@ -61,8 +61,8 @@ fn build(wanted: &Wanted, operator_namespace: &str) -> NetworkPolicy {
     }
 }
 
-/// The rule for a port that passes requests on to the brokers. It admits nobody whom the brokers would keep out, but for readers of
-/// metrics while it asks for logins.
+/// Builds the rule for a proxy port. It admits only peers that the brokers admit, plus metrics
+/// readers while authentication is required.
 pub(crate) fn rule_of_proxy(
     port: i32,
     network: &NetworkRules,
@@ -85,7 +85,7 @@ fn operator_and_workers(operator_namespace: &str) -> [NetworkPolicyPeer; 2] {
     [operator, pods(label("app.kubernetes.io/managed-by", MANAGED_BY))]
 }
 
-/// Without peers it admits everybody.
+/// An empty peer list admits all.
 fn rule(ports: &[i32], from: Vec<NetworkPolicyPeer>) -> NetworkPolicyIngressRule {
     let port = |port: &i32| NetworkPolicyPort {
         port: Some(IntOrString::Int(*port)),

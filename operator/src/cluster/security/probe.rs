@@ -1,4 +1,5 @@
-//! One connection to one broker, with one request. In TLS 1.3 only an answer shows that the client's certificate was accepted.
+//! Probes a broker with one request. In TLS 1.3, only a response proves that the client certificate
+//! was accepted.
 
 use std::time::Duration;
 
@@ -7,7 +8,8 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
 const TIMEOUT: Duration = Duration::from_secs(3);
-/// ApiVersions in version 0, which every broker answers: length, key, version, correlation id, and no client id.
+/// ApiVersions in version 0, which every broker answers: length, key, version, correlation id, and
+/// no client id.
 const REQUEST: [u8; 14] = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0xff, 0xff];
 /// Correlation id, error code and the number of entries come before the entries.
 const HEADER_BYTES: usize = 10;
@@ -17,7 +19,7 @@ const MAX_ANSWER_BYTES: usize = 4096;
 
 type Failure = Box<dyn std::error::Error + Send + Sync>;
 
-/// The keys of the APIs that a broker serves, or why it does not say.
+/// Returns the API keys that a broker supports.
 pub(super) async fn api_keys(
     (host, port): (&str, i32),
     security: &ClientSecurity,
@@ -53,7 +55,8 @@ mod tests {
     use crate::kafka::{client_properties, operator_subject};
     use crate::pki::authority::{Signer, Subject};
 
-    /// A server with a certificate of `signer`, which serves API 30 to clients of the authorities in `trusted`.
+    /// A server with a certificate of `signer`, which serves API 30 to clients of the authorities
+    /// in `trusted`.
     async fn server(signer: &Signer, trusted: &str) -> i32 {
         let subject = Subject { common_name: "b".into(), server_names: vec!["127.0.0.1".into()] };
         let mut keys =
@@ -75,7 +78,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_a_broker_that_is_trusted_and_trusts_answers() {
+    async fn probe_requires_mutual_trust() {
         let [old, new] = ["a", "b"].map(|name| Signer::generate(name, Timestamp::now()).unwrap());
         let (old_pem, new_pem) = (old.certificate_pem(), new.certificate_pem());
         let both = format!("{old_pem}{new_pem}");

@@ -1,4 +1,5 @@
-//! As much of a cluster as its certificates depend on. It is known also while the spec is invalid, so they never expire for that. Pure.
+//! The inputs for a cluster's certificates. They are available even with an invalid spec, so that
+//! renewal continues. No I/O.
 
 use crds::cluster::resource::Cluster;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
@@ -10,14 +11,15 @@ use crate::cluster::identity::Identity;
 use crate::cluster::validate::Wanted;
 use crate::pki::authority::Authority;
 
-/// A cluster whose certificates are kept.
+/// A cluster with managed certificates.
 #[derive(Debug)]
 pub(crate) struct Protected {
     pub(crate) name: String,
     pub(super) namespace: String,
     pub(super) owner: Option<OwnerReference>,
     pub(super) security: Protection,
-    /// Whether the brokers follow an earlier spec, and so may advertise names that `security` lacks.
+    /// Whether the brokers follow an earlier spec, and so may advertise names that `security`
+    /// lacks.
     pub(super) is_held_back: bool,
 }
 
@@ -32,7 +34,8 @@ impl Protected {
         }
     }
 
-    /// A cluster whose spec cannot be followed; `None` if it has no certificates in use.
+    /// Derives the state of a cluster whose spec cannot be applied. Returns `None` if it uses no
+    /// certificates.
     pub(crate) fn as_it_runs(object: &Cluster, live: &Live) -> Option<Self> {
         live.authority.as_ref().and_then(Authority::of_secret)?;
         let noted = live.identity.as_ref().and_then(Identity::read).unwrap_or_default().noted;

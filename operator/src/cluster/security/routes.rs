@@ -1,4 +1,4 @@
-//! The TLSRoute or Ingress that leads a host name to the Service of a listener. Pure.
+//! Builds the TLSRoute or Ingress for a listener's Service. No I/O.
 
 use crds::cluster::listener::{Listener, ListenerType};
 use k8s_openapi::api::core::v1::Service;
@@ -11,17 +11,17 @@ use crate::cluster::names;
 use crate::cluster::validate::Wanted;
 
 const GATEWAY_GROUP: &str = "gateway.networking.k8s.io";
-/// The versions of TLSRoute, the newest first. What is used of it is the same in all.
+/// TLSRoute versions, newest first. The fields used are the same in all.
 const ROUTE_VERSIONS: [&str; 3] = ["v1", "v1alpha3", "v1alpha2"];
-/// What makes ingress-nginx and the two controllers for HAProxy pass TLS through.
+/// TLS passthrough annotations for ingress-nginx and both HAProxy controllers.
 const PASSTHROUGH: [&str; 3] = [
     "nginx.ingress.kubernetes.io/ssl-passthrough",
     "haproxy.org/ssl-passthrough",
     "haproxy-ingress.github.io/ssl-passthrough",
 ];
 
-/// The object, once for each version that the API server may know; nothing for other types of listeners. It belongs to the Service, so
-/// that Kubernetes deletes it with that.
+/// Builds a routed listener's object in each candidate API version. The Service owns it, for
+/// garbage collection.
 pub(super) fn route(
     wanted: &Wanted,
     (listener, id): (&Listener, Option<i32>),

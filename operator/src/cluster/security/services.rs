@@ -1,4 +1,4 @@
-//! The Services of listeners. Pure.
+//! Builds listener Services. No I/O.
 
 use crds::cluster::listener::{Listener, ListenerType};
 use crds::cluster::security::SecurityMode;
@@ -11,10 +11,10 @@ use crate::cluster::validate::Wanted;
 use crate::labels::{BROKER_ID, Map};
 use crate::workload::{self, KAFKA_PORT};
 
-/// On the Service of a listener: the listener's type.
+/// Records the listener type on its Service.
 pub(super) const LISTENER_TYPE: &str = "vltava.dev/listener-type";
 
-/// The ports for clients of the two Services that every cluster has.
+/// Returns the client ports of the headless and bootstrap Services.
 pub(crate) fn client_ports(wanted: &Wanted) -> Vec<(&str, i32)> {
     let mut ports = vec![("kafka", KAFKA_PORT)];
     if wanted.security.stage.most() > SecurityMode::Disabled {
@@ -25,7 +25,7 @@ pub(crate) fn client_ports(wanted: &Wanted) -> Vec<(&str, i32)> {
     ports
 }
 
-/// Each address that has a Service of its own: a listener and a broker, or no broker for the one that clients begin with.
+/// Returns each listener and broker with a dedicated Service. `None` is the bootstrap address.
 pub(super) fn exposed(wanted: &Wanted) -> Vec<(&Listener, Option<i32>)> {
     let security = &wanted.security;
     let has_services = |listener: &&Listener| {
@@ -48,7 +48,8 @@ pub(super) fn service(wanted: &Wanted, listener: &Listener, id: Option<i32>) -> 
     selector.extend(id.map(|id| (BROKER_ID.to_owned(), id.to_string())));
     let mut service = workload::service(meta, selector, &[("kafka", listener.port)]);
     let spec = service.spec.get_or_insert_default();
-    // Clients are sent to a broker as soon as it has joined, which is before Kubernetes knows that it is ready.
+    // Clients are sent to a broker as soon as it has joined, which is before Kubernetes knows that
+    // it is ready.
     spec.publish_not_ready_addresses = id.map(|_| true);
     if !is_routed(listener) {
         spec.type_ = Some(kind);

@@ -1,4 +1,4 @@
-//! The keys by which a broker is protected. Pure.
+//! Broker security settings. No I/O.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,8 @@ use crate::workload::KAFKA_PORT;
 
 type Settings = BTreeMap<String, String>;
 
-/// Beginnings of the keys that would undo what the operator sets, also after `listener.name.NAME.`.
+/// Prefixes of keys that would override the operator's settings, including after
+/// `listener.name.NAME.`.
 const OPERATORS: [&str; 12] = [
     "authorizer.class.name",
     "listener.security.protocol.map",
@@ -37,7 +38,7 @@ pub(super) fn is_the_operators(key: &str) -> bool {
     OPERATORS.iter().any(|beginning| key.starts_with(beginning))
 }
 
-/// The keys of a broker with this host name inside Kubernetes, and with these addresses on the listeners of the spec.
+/// Returns a broker's settings for its in-cluster host name and custom listener addresses.
 pub(super) fn of_broker(
     protection: &Protection,
     host: &str,

@@ -1,11 +1,12 @@
-//! How a cluster goes from one mode to another: through `optional`, a whole roll for each step. No I/O.
+//! Security mode transitions, which pass through `optional` with one rolling restart per step. No
+//! I/O.
 //!
-//! The stage is noted in the identity ConfigMap before any StatefulSet follows it. So every broker is in one of its two modes, which are
-//! neighbours, and whoever reads it knows a way to reach them all.
+//! The stage is recorded in the identity ConfigMap before any StatefulSet changes. All brokers are
+//! thus in one of two adjacent modes, and any reader knows how to reach them.
 
 use crds::cluster::security::SecurityMode::{self, Disabled, Optional, Required};
 
-/// The modes that a cluster's brokers may have: they are being rolled from one to the other.
+/// The source and target modes of the current rolling restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Stage {
     pub(crate) from: SecurityMode,
@@ -13,30 +14,30 @@ pub(crate) struct Stage {
 }
 
 impl Stage {
-    /// That of a cluster that has never been protected.
+    /// The stage of a cluster that was never secured.
     pub(crate) const OPEN: Self = Self::at(Disabled);
 
     pub(crate) const fn at(mode: SecurityMode) -> Self {
         Self { from: mode, to: mode }
     }
 
-    /// The mode that every broker has at least.
+    /// Returns the weakest mode that a broker may have.
     pub(crate) fn least(self) -> SecurityMode {
         self.from.min(self.to)
     }
 
-    /// The mode that a broker may have at most.
+    /// Returns the strongest mode that a broker may have.
     pub(crate) fn most(self) -> SecurityMode {
         self.from.max(self.to)
     }
 
-    /// Whether all brokers take TLS. If not, all take plain connections.
+    /// Returns whether all brokers accept TLS. If not, all accept plaintext.
     pub(crate) fn is_tls(self) -> bool {
         self.least() >= Optional
     }
 
-    /// The stage that follows on the way to `goal`, given whether all brokers are in the mode `to`. A roll can be turned round at any
-    /// time.
+    /// Returns the next stage towards `goal`. `is_rolled` means that all brokers are in mode `to`.
+    /// A transition can be reversed at any time.
     pub(crate) fn towards(self, goal: SecurityMode, is_rolled: bool) -> Self {
         let Self { from, to } = self;
         if from == to {
@@ -50,13 +51,13 @@ impl Stage {
         }
     }
 
-    /// As it is noted: `required`, or `optional,required` during a roll.
+    /// Serializes the stage: `required`, or `optional,required` during a transition.
     pub(crate) fn text(self) -> String {
         let (from, to) = (mode_name(self.from), mode_name(self.to));
         if from == to { to.to_owned() } else { format!("{from},{to}") }
     }
 
-    /// Reads [`Self::text`]. A word that it does not know opens no cluster.
+    /// Parses [`Self::text`]. Unknown values fail closed.
     pub(crate) fn read(text: &str) -> Self {
         let (from, to) = text.split_once(',').unwrap_or((text, text));
         Self { from: mode_named(from), to: mode_named(to) }
@@ -80,9 +81,9 @@ pub(crate) fn mode_named(name: &str) -> SecurityMode {
 mod tests {
     use super::*;
 
-    /// Brokers restart, the goal changes and the operator starts anew, in any order.
+    /// Interleaves broker restarts, target changes and operator restarts.
     #[test]
-    fn the_operator_and_the_brokers_always_reach_every_broker_and_the_goal_is_reached() {
+    fn brokers_stay_reachable_and_converge() {
         for seed in 0..200 {
             let mut random = fastrand::Rng::with_seed(seed);
             let (mut stage, mut goal, mut brokers) = (Stage::OPEN, Required, [Disabled; 3]);

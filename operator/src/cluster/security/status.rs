@@ -1,4 +1,4 @@
-//! What the status says of a cluster's security. Pure.
+//! Builds the security status. No I/O.
 
 use crds::cluster::listener::{Listener, ListenerType};
 use crds::cluster::resource::ClusterStatus;
@@ -14,7 +14,7 @@ use crate::cluster::dereference::Live;
 use crate::cluster::names;
 use crate::cluster::validate::Wanted;
 
-/// Most nodes in a bootstrap address.
+/// Maximum number of nodes in a bootstrap address.
 const MAX_NODES: usize = 3;
 
 pub(crate) fn add_to_status(
@@ -46,7 +46,8 @@ pub(crate) fn add_to_status(
     status.security = Some(SecurityStatus { mode, listeners, authority });
 }
 
-/// A listener that all brokers serve. One that was shown stays so while a new broker waits for its address.
+/// Returns the status of a listener that all brokers serve. It stays listed while a new broker
+/// waits for its address.
 fn listener(wanted: &Wanted, live: &Live, listener: &Listener) -> Option<ListenerStatus> {
     let mut shown = live.status.security.iter().flat_map(|security| &security.listeners);
     let before = shown.find(|shown| shown.name == listener.name);
@@ -75,7 +76,8 @@ fn listener(wanted: &Wanted, live: &Live, listener: &Listener) -> Option<Listene
         }
         address => address.cloned().into_iter().collect(),
     };
-    // A node port answers on every node, so what clients were given stays right while a pod has none.
+    // A node port works on every node, so the previous address stays valid while a pod is
+    // unscheduled.
     let is_placed = live.pods.iter().filter_map(|p| p.status.as_ref()?.host_ip.as_ref()).count()
         == live.sets.len();
     let is_moving = listener.type_ == ListenerType::NodePort && !is_placed;

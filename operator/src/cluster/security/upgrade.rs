@@ -1,4 +1,5 @@
-//! Keys of `spec.config` that brokers of release 0.1.0 ignore, and by which later ones would lock everybody out. Pure.
+//! Detects `spec.config` keys that 0.1.0 ignores but that would lock out all clients after an
+//! upgrade. No I/O.
 
 use crds::Reason;
 
@@ -6,7 +7,7 @@ use crate::cluster::dereference::Live;
 use crate::cluster::validate::Wanted;
 use crate::verdict::Verdict;
 
-/// While the spec has such a key, brokers go on with the image that they have and get no other.
+/// Blocks image changes while the spec has such a key.
 pub(crate) fn check_upgrade(wanted: Wanted, live: &Live) -> Result<Wanted, Verdict> {
     let pods = live.sets.iter().filter_map(|set| set.spec.as_ref()?.template.spec.as_ref());
     let running: Vec<_> = pods.filter_map(|pod| pod.containers.first()?.image.as_ref()).collect();

@@ -1,4 +1,4 @@
-//! Makes the [`Protection`] of a spec and of what is there. Pure.
+//! Derives [`Protection`] from the spec and live state. No I/O.
 
 use crds::Reason;
 use crds::cluster::resource::Cluster;
@@ -17,7 +17,7 @@ use crate::workload::{PodState, pod_state};
 /// A day.
 const DEFAULT_OVERLAP_S: i32 = 86_400;
 
-/// `noted` is what the identity ConfigMap says, and `ids` are the brokers that should be.
+/// `noted` comes from the identity ConfigMap, and `ids` are the desired brokers.
 pub(crate) fn validate(
     object: &Cluster,
     live: &Live,
@@ -32,7 +32,7 @@ pub(crate) fn validate(
     }
 }
 
-/// For a spec that cannot be followed: the stage at which the brokers are, and those listeners with which nothing is wrong.
+/// Returns the current stage and the valid listeners, for a spec that cannot be applied.
 pub(super) fn as_it_runs(object: &Cluster, live: &Live, noted: &Noted) -> Protection {
     let stage = noted.security.unwrap_or_else(|| unnoted(live));
     let mut protection = unchecked(object, noted, (stage.to, stage));
@@ -83,7 +83,8 @@ fn modes(asked: Option<SecurityMode>, live: &Live, noted: &Noted) -> (SecurityMo
     let stage = noted.security.unwrap_or_else(|| unnoted(live));
     let is_new = is_down && live.claims.is_empty();
     let goal = asked.unwrap_or(if is_new { SecurityMode::Required } else { stage.most() });
-    // Brokers whose image refuses the settings never start, so there is no roll that could take them away.
+    // Brokers whose image rejects the settings never start, so no rolling restart could revert
+    // them.
     let has_never_run = !noted.founded
         && live.status.ready_replicas == 0
         && live.pods.iter().any(|pod| matches!(pod_state(pod), PodState::Failing(_)))
@@ -92,7 +93,8 @@ fn modes(asked: Option<SecurityMode>, live: &Live, noted: &Noted) -> (SecurityMo
     (goal, if needs_no_roll { Stage::at(goal) } else { stage })
 }
 
-/// The stage where the identity ConfigMap has none: the cluster has never been protected, or the ConfigMap was lost.
+/// Infers the stage if none is recorded, because the cluster was never secured or the ConfigMap was
+/// lost.
 fn unnoted(live: &Live) -> Stage {
     let modes = || live.sets.iter().map(pod::mode_of_set);
     match modes().min().zip(modes().max()) {

@@ -1,4 +1,5 @@
-//! How far a phase of a replacement is: by the Secrets that hold the cluster's certificates, and by a handshake with every broker.
+//! Verifies a CA replacement phase by checking certificate Secrets and handshaking with every
+//! broker.
 
 use client::ClientSecurity;
 use crds::cluster::security::SecurityMode;
@@ -21,7 +22,7 @@ use crate::pki::authority::{
 };
 use crate::workload::KAFKA_PORT;
 
-/// Secrets in one answer.
+/// Page size for listing Secrets.
 const PAGE: u32 = 200;
 
 pub(super) async fn progress(
@@ -43,7 +44,7 @@ pub(super) async fn progress(
     brokers(cluster, live, authority).await.map_or_else(Progress::Waiting, |()| Progress::Verified)
 }
 
-/// The first Secret of a namespace that is not as far as the phase asks.
+/// Returns the first Secret in a namespace that has not reached the phase.
 async fn holder_behind(
     ctx: &Context,
     cluster: &Protected,
@@ -76,7 +77,8 @@ fn is_behind(secret: &Secret, authority: &Authority) -> bool {
     }
 }
 
-/// Whether every broker with TLS accepts a certificate of the new authority; and, once that signs, presents one.
+/// Whether every broker with TLS accepts a certificate of the new authority; and, once that signs,
+/// presents one.
 async fn brokers(cluster: &Protected, live: &Live, authority: &Authority) -> Result<(), String> {
     let (new, trusted) = match authority.phase() {
         Phase::Trusting(next) => (next, authority.trusted_pem()),

@@ -1,4 +1,4 @@
-//! Step three, pure: all child objects.
+//! Step three: builds all child objects, without I/O.
 
 mod service;
 mod set;
@@ -16,7 +16,7 @@ use crate::{properties, workload};
 /// Key of the ConfigMap, and name of the file.
 const FILE: &str = "connect.properties";
 
-/// Everything that a worker group is made of, in the order in which it is applied.
+/// A worker group's objects, in apply order.
 #[derive(Debug)]
 pub(crate) struct Children {
     pub(crate) account: ServiceAccount,
@@ -24,7 +24,7 @@ pub(crate) struct Children {
     pub(crate) services: Vec<Service>,
     pub(crate) budget: PodDisruptionBudget,
     pub(crate) claims: Vec<PersistentVolumeClaim>,
-    /// Last: a pod must find everything else.
+    /// Applied last, since pods depend on the other objects.
     pub(crate) set: StatefulSet,
 }
 

@@ -6,7 +6,7 @@ use super::super::names;
 use super::super::validate::Wanted;
 use crate::workload::{self, REST_PORT};
 
-/// Gives each worker a name of its own, under which the others forward requests to it.
+/// Gives each worker a DNS name for request forwarding.
 pub(super) fn headless(wanted: &Wanted) -> Service {
     workload::headless(
         meta(wanted, names::headless(&wanted.name)),

@@ -1,4 +1,4 @@
-//! The workers.
+//! The workers' StatefulSet.
 
 use std::collections::BTreeMap;
 
@@ -17,11 +17,12 @@ use crate::workload::{
 
 /// Time for tasks to stop and offsets to be written.
 const GRACE_S: i64 = 30;
-/// Answers once the worker has read its topics.
+/// Succeeds once the worker has read its topics.
 const READY_PATH: &str = "/health";
-/// Answers without a broker, in every release. `/` and `/health` do not, and a restart would not bring a broker back.
+/// Succeeds without a broker in every release, unlike `/` and `/health`. A broker outage must not
+/// restart workers.
 const LIVE_PATH: &str = "/connector-plugins";
-/// The same of workers whose REST API asks for a login.
+/// The liveness path when the REST API requires authentication.
 const OPEN_LIVE_PATH: &str = "/metrics";
 
 fn template(wanted: &Wanted, properties: &str) -> PodTemplateSpec {

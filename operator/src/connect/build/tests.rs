@@ -49,7 +49,7 @@ fn workers_know_their_cluster_and_their_own_name() {
 }
 
 #[test]
-fn the_spec_may_say_more_than_the_defaults() {
+fn spec_overrides_defaults() {
     let config = serde_json::json!({"config": {"config.storage.replication.factor": 3, "offset.flush.interval.ms": 1000}});
     let children = children(config, &live(true)).unwrap();
     let properties = &children.config.data.unwrap()["connect.properties"];
@@ -83,7 +83,7 @@ fn pod(children: &Children) -> &PodSpec {
 }
 
 #[test]
-fn several_workers_have_a_volume_each_keep_apart_and_check_their_image() {
+fn multiple_workers_get_volumes_anti_affinity_and_image_check() {
     let several = children(serde_json::json!({"replicas": 3}), &live(true)).unwrap();
     assert_eq!((several.set.spec.as_ref().unwrap().replicas, several.claims.len()), (Some(3), 3));
     assert!(pod(&several).affinity.is_some());

@@ -5,7 +5,7 @@ fn secrets(list: &str) -> Result<Vec<Mount>, InvalidNames> {
 }
 
 #[test]
-fn order_blanks_and_repetitions_of_names_change_nothing() {
+fn ignores_order_whitespace_and_duplicates() {
     let clean = secrets("api,db.prod").unwrap();
     let mut random = fastrand::Rng::with_seed(1);
     for _ in 0..100 {
@@ -17,7 +17,7 @@ fn order_blanks_and_repetitions_of_names_change_nothing() {
 }
 
 #[test]
-fn what_is_no_name_is_refused() {
+fn rejects_invalid_names() {
     for name in ["..", "a/b", "DB", "-a", "[db]", &"a".repeat(254)] {
         assert_eq!(secrets(name), Err(InvalidNames::Name(SECRETS, name.to_owned())));
     }
@@ -26,7 +26,7 @@ fn what_is_no_name_is_refused() {
 }
 
 #[test]
-fn the_provider_comes_beside_those_of_the_spec_and_replaces_none() {
+fn adds_provider_without_replacing_existing_ones() {
     let with = |providers: &str, mounts: &[Mount]| {
         let mut config = BTreeMap::from([(PROVIDERS.to_owned(), providers.to_owned())]);
         add_provider(&mut config, mounts);

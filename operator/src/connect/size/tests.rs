@@ -16,7 +16,7 @@ fn live(replicas: i32, image: &str, version: Option<&str>) -> Live {
 }
 
 #[test]
-fn a_lone_worker_gets_others_once_it_runs_the_image_and_reports_a_later_release() {
+fn scales_up_only_after_worker_reports_newer_release() {
     let (waits, stalls) = (Some(Reason::EndpointNotReady), Some(Reason::Unsupported));
     for (replicas, live, expected) in [
         (3, live(1, "v:2", Some("4.3.1")), None),
@@ -35,7 +35,7 @@ fn a_lone_worker_gets_others_once_it_runs_the_image_and_reports_a_later_release(
 }
 
 #[test]
-fn a_pod_that_fails_the_check_of_its_image_says_why() {
+fn reports_failed_image_check() {
     let reason = |state: Value, last: Value| {
         let check = json!({"name": CHECK, "image": "v:1", "imageID": "", "ready": false, "restartCount": 1,
             "state": state, "lastState": last});
@@ -52,7 +52,7 @@ fn a_pod_that_fails_the_check_of_its_image_says_why() {
 }
 
 #[test]
-fn a_worker_that_outlasts_its_stateful_set_gets_no_others_unless_its_image_was_checked() {
+fn orphaned_worker_blocks_scale_up_unless_image_was_checked() {
     let mut left = Live { set: None, ..live(1, "v:1", Some("0.1.0")) };
     assert_eq!(refusal(3, "v:2", &left).unwrap().reason(), Reason::EndpointNotReady);
     add_image_check(left.pods[0].spec.as_mut().unwrap());

@@ -42,7 +42,7 @@ fn requests_that_an_object_is_created_with_are_skipped() {
 }
 
 #[test]
-fn offsets_are_json_and_a_last_newline_makes_no_new_request() {
+fn offsets_are_json_and_trailing_newline_is_ignored() {
     let json = r#"{"offsets":[{"partition":{"filename":"lines.txt"},"offset":{"position":3}}]}"#;
     let mut details = ConnectorDetails::default();
     let call = Call::AlterOffsets(serde_json::from_str(json).unwrap());

@@ -73,7 +73,7 @@ fn only_its_owner_uses_or_changes_a_connect() {
 }
 
 #[test]
-fn the_connector_repeats_what_its_connect_says_of_this_generation() {
+fn connector_reflects_current_status_of_its_connect() {
     let said = |verdict: Verdict, generation| {
         let now = k8s_openapi::apimachinery::pkg::apis::meta::v1::Time(Default::default());
         let mut connect = made();

@@ -13,8 +13,8 @@ const WORKERS: &str = "/apis/apps/v1/namespaces/shop/statefulsets/x-streams";
 const FILE: &str = "/api/v1/namespaces/shop/configmaps/x-streams";
 const POD: &str = "/api/v1/namespaces/shop/pods/x-streams-0";
 
-/// Takes the name of the only pipeline for the state. The one named `misreads` cannot follow another, `uneven` fits no topics, and
-/// `wider` does not fit the changelogs.
+/// A fake that uses the pipeline name as the state. `misreads` is incompatible with other versions,
+/// `uneven` with all topics, and `wider` with the changelogs.
 #[derive(Default)]
 struct Library {
     has_members: Mutex<bool>,
@@ -69,7 +69,8 @@ struct App {
 }
 
 impl App {
-    /// Two workers of the version `first`. No broker serves, so none is asked, and the StatefulSet must be there.
+    /// Starts two workers of version `first`. No broker serves, so the StatefulSet must already
+    /// exist.
     async fn start() -> Self {
         let (api, ctx) = FakeApi::start().await;
         let library: &'static Library = Box::leak(Box::default());
@@ -100,7 +101,7 @@ impl App {
         self.api.get(&path::<StreamsApp>("x")).unwrap()["status"].take()
     }
 
-    /// The workers that the StatefulSet is to have, and the message of `Ready`.
+    /// Reconciles and returns the StatefulSet's replicas and the `Ready` message.
     async fn pass(&self) -> (i64, String) {
         one::<StreamsApp>(&guard(&self.api, "x"), &self.ctx).await.unwrap();
         let replicas = self.api.get(WORKERS).unwrap()["spec"]["replicas"].as_i64().unwrap();
@@ -113,7 +114,7 @@ impl App {
 }
 
 #[tokio::test]
-async fn an_edit_that_the_state_cannot_survive_stops_nothing() {
+async fn state_incompatible_edit_stops_nothing() {
     let app = App::start().await;
     let before = (app.api.get(WORKERS), app.api.get(FILE));
     app.edit("misreads");
@@ -146,7 +147,7 @@ async fn an_edit_that_does_not_fit_the_partitions_stops_nothing_unless_a_reset_m
 }
 
 #[tokio::test]
-async fn an_app_that_is_refused_between_stop_and_start_says_so_and_can_be_corrected() {
+async fn app_rejected_between_stop_and_start_is_reported_and_recoverable() {
     let app = App::start().await;
     app.edit("second");
     assert_eq!(app.pass().await.0, 0);
@@ -160,7 +161,7 @@ async fn an_app_that_is_refused_between_stop_and_start_says_so_and_can_be_correc
 }
 
 #[tokio::test]
-async fn a_reset_waits_for_the_workers_to_end_is_done_once_and_lets_any_edit_in() {
+async fn reset_waits_for_workers_runs_once_and_allows_any_edit() {
     let app = App::start().await;
     let file = app.api.get(FILE);
     app.edit("misreads");
@@ -190,7 +191,7 @@ async fn a_reset_that_is_withdrawn_in_time_deletes_nothing() {
 }
 
 #[tokio::test]
-async fn an_app_of_an_earlier_operator_can_be_reset_while_an_edit_of_it_is_refused() {
+async fn legacy_app_can_be_reset_while_edit_is_rejected() {
     let app = App::start().await;
     let mut set = app.api.get(WORKERS).unwrap();
     set["metadata"]["annotations"].as_object_mut().unwrap().remove("vltava.dev/resets").unwrap();

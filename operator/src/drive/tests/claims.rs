@@ -1,10 +1,10 @@
-//! Claims that the API server refuses, and claims that belong to another object.
+//! Rejected claims and claims owned by other objects.
 
 use super::identity::{claim_of, message, three_founded};
 use super::*;
 
 #[tokio::test]
-async fn a_claim_that_cannot_grow_keeps_no_other_from_being_made() {
+async fn failed_resize_does_not_block_other_claims() {
     let (api, ctx) = three_founded().await;
     api.refuse(&[claim_of(0)]);
     change(&api, "/spec/brokers/replicas", json!(5));
@@ -26,23 +26,23 @@ async fn a_claim_that_was_never_made_is_not_a_lost_one() {
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
     assert_eq!(cluster["status"]["scaling"], json!({"adding": [3, 4]}));
     assert_eq!(condition(&cluster, "Stalled"), ("True".to_owned(), "ApiError".to_owned()));
-    // There is room for one of them, and then for both.
+    // The quota allows one claim, and then both.
     api.refuse(&[claim_of(3)]);
     message(&api, &ctx).await;
     assert!(api.get(&claim_of(3)).is_none() && api.get(&claim_of(4)).is_some());
     api.refuse(&[]);
     message(&api, &ctx).await;
     assert!(api.get(&claim_of(3)).is_some());
-    // From then on they are missed.
+    // From now on, a missing claim counts as lost.
     message(&api, &ctx).await;
     api.remove(&claim_of(4));
     message(&api, &ctx).await;
     assert!(api.get(&claim_of(4)).is_none());
 }
 
-/// Without the selector, the fields that a running object cannot change could be changed.
+/// Immutability rules depend on the selector being in the status.
 #[tokio::test]
-async fn workers_whose_volume_cannot_change_are_in_the_status_all_the_same() {
+async fn reports_workers_despite_rejected_volume_change() {
     async fn pass<K: Reconciled + DeserializeOwned>(
         kind: &str,
         spec: Value,
@@ -50,7 +50,7 @@ async fn workers_whose_volume_cannot_change_are_in_the_status_all_the_same() {
         claim: &str,
     ) {
         let (api, ctx) = FakeApi::start().await;
-        // No broker serves, so that none is asked; workers that are there go on.
+        // No broker serves, so none is queried. Existing workers keep running.
         api.put(&path::<Cluster>("main"), object("Cluster", "main", json!({})));
         let metadata = json!({"name": set, "namespace": "shop"});
         let set = format!("/apis/apps/v1/namespaces/shop/statefulsets/{set}");
@@ -103,7 +103,7 @@ async fn a_cluster_and_a_connect_do_not_share_a_volume() {
 }
 
 #[tokio::test]
-async fn why_a_pod_does_not_come_is_said_in_the_words_of_who_knows() {
+async fn reports_cause_of_missing_pod_from_events() {
     let (api, ctx) = FakeApi::start().await;
     api.put(&path::<Cluster>("demo"), object("Cluster", "demo", json!({})));
     message(&api, &ctx).await;
@@ -111,7 +111,7 @@ async fn why_a_pod_does_not_come_is_said_in_the_words_of_who_knows() {
     warn(&api, "StatefulSet", "demo-0", refused);
     let said = message(&api, &ctx).await;
     assert!(said.ends_with(&format!("StatefulSet demo-0: {refused}")), "{said}");
-    // There is a pod, and no node for it before its volume is there.
+    // The pod cannot be scheduled until its volume exists.
     let scheduled = json!({"type": "PodScheduled", "status": "False", "reason": "Unschedulable",
         "message": "0/1 nodes are available: pod has unbound immediate PersistentVolumeClaims"});
     let labels = json!({"vltava.dev/cluster": "demo", "vltava.dev/broker-id": "0"});
@@ -124,7 +124,7 @@ async fn why_a_pod_does_not_come_is_said_in_the_words_of_who_knows() {
     assert!(said.ends_with(&cause), "{said}");
 }
 
-/// Makes an Event as Kubernetes' controllers do when they fail.
+/// Creates a warning Event like a failing Kubernetes controller.
 fn warn(api: &FakeApi, kind: &str, name: &str, message: &str) {
     let now = k8s_openapi::jiff::Timestamp::now().to_string();
     let metadata = json!({"name": name, "namespace": "shop"});
@@ -134,7 +134,7 @@ fn warn(api: &FakeApi, kind: &str, name: &str, message: &str) {
 }
 
 #[tokio::test]
-async fn a_stateful_set_that_was_orphaned_goes_with_the_cluster_again() {
+async fn adopts_orphaned_stateful_set() {
     let (api, ctx) = three_founded().await;
     message(&api, &ctx).await;
     let path = SET.replace("demo-0", "demo-1");

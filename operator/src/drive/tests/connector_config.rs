@@ -1,4 +1,4 @@
-//! What a pass over a Connector writes to its worker, and what it leaves as it is.
+//! The configuration that a Connector reconcile writes or preserves.
 
 use crds::connector::resource::Connector;
 
@@ -14,7 +14,7 @@ async fn a_connector_without_a_mark_keeps_its_configuration_and_its_object_has_a
     let (api, worker, ctx) = api_with_worker().await;
     make(&api, &ctx, "in").await;
     assert_eq!(finalizers(&api, "in"), Value::Null);
-    // As an older release left it, or a person made it.
+    // As created by an older release or a user.
     let mut unmarked = worker.get("in").unwrap();
     assert!(unmarked.as_object_mut().unwrap().remove("vltava.dev/object").is_some());
     worker.put("in", unmarked.clone());
@@ -35,7 +35,7 @@ async fn a_connector_without_a_mark_keeps_its_configuration_and_its_object_has_a
 }
 
 #[tokio::test]
-async fn a_connector_that_a_person_made_stays_while_its_worker_refuses_the_objects_configuration() {
+async fn keeps_user_created_connector_while_worker_rejects_config() {
     let (api, worker, ctx) = api_with_worker().await;
     let made = json!({"connector.class": "FileStreamSource", "file": "a"});
     worker.put("in", made.clone());
@@ -45,7 +45,7 @@ async fn a_connector_that_a_person_made_stays_while_its_worker_refuses_the_objec
     api.put(&path::<Connector>("in"), object("Connector", "in", spec));
     one::<Connector>(&guard(&api, "in"), &ctx).await.unwrap();
     assert_eq!(worker.get("in").unwrap(), made);
-    // So the connector does not go with the object.
+    // Deleting the object therefore keeps the connector.
     assert_eq!(finalizers(&api, "in"), Value::Null);
 }
 

@@ -1,4 +1,4 @@
-//! What annotations ask of a Connector.
+//! Connector annotation requests.
 
 use crds::connector::resource::Connector;
 
@@ -6,7 +6,8 @@ use super::connectors::{api_with_worker, make};
 use super::*;
 use crate::context::Context;
 
-/// Sets the state and an annotation, and returns the object after some passes. These see the status as it was before the first of them.
+/// Sets the state and an annotation, reconciles several times with a stale status, and returns the
+/// object.
 async fn ask(api: &FakeApi, ctx: &Context, state: &str, key: &str, value: &str) -> Value {
     let mut object = api.get(&path::<Connector>("in")).unwrap();
     object["spec"]["state"] = json!(state);
@@ -67,7 +68,7 @@ async fn a_failed_connector_is_restarted_only_if_its_annotation_allows_it() {
 }
 
 #[tokio::test]
-async fn an_annotation_whose_record_an_older_definition_has_dropped_is_skipped() {
+async fn skips_annotation_whose_record_was_pruned() {
     let (api, worker, ctx) = api_with_worker().await;
     make(&api, &ctx, "in").await;
     let mut object = ask(&api, &ctx, "stopped", "reset-offsets", "1").await;

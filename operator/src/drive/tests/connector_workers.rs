@@ -1,4 +1,4 @@
-//! Connectors with workers of their own.
+//! Connectors with dedicated workers.
 
 use crds::connector::resource::Connector;
 
@@ -21,7 +21,7 @@ fn edit<K: Resource<DynamicType = ()>>(api: &FakeApi, name: &str, edit: impl FnO
     api.put(&path::<K>(name), object);
 }
 
-/// A pass over the Connector; gives the reason of its `Ready`.
+/// Reconciles the Connector and returns its `Ready` reason.
 async fn pass(api: &FakeApi, ctx: &Context) -> String {
     one::<Connector>(&guard(api, "out"), ctx).await.unwrap();
     condition(&api.get(&path::<Connector>("out")).unwrap(), "Ready").1
@@ -56,7 +56,7 @@ async fn an_edit_reaches_the_connect_and_is_waited_for() {
     edit::<Connector>(&api, "out", |connector| {
         connector["spec"]["workers"] = json!({"clusterRef": {"name": "demo"}, "replicas": 2});
     });
-    // As the API server counts the change.
+    // Bump the generation, as the API server would.
     edit::<Connect>(&api, OWN, |connect| connect["metadata"]["generation"] = json!(2));
     assert_eq!(pass(&api, &ctx).await, "ConnectNotReady");
     let spec = &api.get(&path::<Connect>(OWN)).unwrap()["spec"];
@@ -64,7 +64,7 @@ async fn an_edit_reaches_the_connect_and_is_waited_for() {
 }
 
 #[tokio::test]
-async fn a_connect_that_somebody_else_made_is_neither_changed_nor_used() {
+async fn foreign_connect_is_neither_changed_nor_used() {
     let (api, worker, ctx) = api_with_worker().await;
     let mut theirs = object("Connect", OWN, json!({"clusterRef": {"name": "demo"}}));
     theirs["status"] = json!({"readyReplicas": 1});
@@ -84,7 +84,7 @@ async fn a_deletion_waits_for_no_worker_and_brings_no_connect_back() {
     worker.put("out", unmarked);
     assert_eq!(pass(&api, &ctx).await, "Ready");
     assert!(api.get(&path::<Connector>("out")).unwrap()["metadata"]["finalizers"].is_null());
-    // In the foreground, the Connect goes first.
+    // Foreground deletion removes the Connect first.
     edit::<Connector>(&api, "out", |connector| {
         connector["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
         connector["metadata"]["finalizers"] = json!(["foregroundDeletion"]);

@@ -1,4 +1,4 @@
-//! Connectors whose objects are deleted, with a worker that keeps connectors as its topics do.
+//! Deletion of Connector objects, with a fake worker that persists connectors.
 
 use crds::connector::resource::Connector;
 
@@ -21,7 +21,7 @@ pub(super) async fn api_with_worker() -> (FakeApi, FakeWorker, Context) {
     (api, worker, ctx)
 }
 
-/// Passes over a Connect, between which its one worker becomes ready.
+/// Reconciles a Connect while its worker becomes ready.
 pub(super) async fn start_worker(api: &FakeApi, ctx: &Context, connect: &str) {
     one::<Connect>(&guard(api, connect), ctx).await.unwrap();
     let at = format!("/apis/apps/v1/namespaces/shop/statefulsets/{connect}-connect");
@@ -38,14 +38,14 @@ pub(super) async fn start_worker(api: &FakeApi, ctx: &Context, connect: &str) {
     one::<Connect>(&guard(api, connect), ctx).await.unwrap();
 }
 
-/// A pass over the Connect.
+/// Reconciles the Connect.
 async fn look(api: &FakeApi, ctx: &Context) {
     one::<Connect>(&guard(api, "demo"), ctx).await.unwrap();
     let connect = api.get(&path::<Connect>("demo")).unwrap();
     assert_eq!(condition(&connect, "Ready"), ("True".to_owned(), "Ready".to_owned()));
 }
 
-/// Makes the object of a connector, which the next passes create.
+/// Creates a Connector and reconciles it.
 pub(super) async fn make(api: &FakeApi, ctx: &Context, name: &str) {
     make_for("demo", api, ctx, name).await;
 }
@@ -61,13 +61,13 @@ async fn make_for(connect: &str, api: &FakeApi, ctx: &Context, name: &str) {
 }
 
 #[tokio::test]
-async fn connectors_without_an_object_go_and_those_that_people_made_stay() {
+async fn deletes_orphans_and_keeps_user_created_connectors() {
     let (api, worker, ctx) = api_with_worker().await;
     for name in ["in", "out"] {
         make(&api, &ctx, name).await;
     }
     worker.put("by-hand", json!({"connector.class": "FileStreamSource", "file": "b"}));
-    // As somebody makes another one like it by REST.
+    // Simulate a user copying the connector over REST.
     worker.put("copy", worker.get("in").unwrap());
     look(&api, &ctx).await;
     assert_eq!(worker.names(), ["by-hand", "copy", "in", "out"]);
@@ -80,7 +80,7 @@ async fn connectors_without_an_object_go_and_those_that_people_made_stay() {
 async fn connectors_of_other_connects_stay() {
     let (api, worker, ctx) = api_with_worker().await;
     make(&api, &ctx, "in").await;
-    // As somebody copies the configuration from a Connect in another namespace.
+    // Simulate a configuration copied from another namespace.
     let copied = worker.get("in").unwrap().to_string().replace("shop/", "staging/");
     worker.put("in", serde_json::from_str(&copied).unwrap());
     api.remove(&path::<Connector>("in"));
@@ -96,7 +96,7 @@ async fn connectors_of_other_connects_stay() {
 }
 
 #[tokio::test]
-async fn connectors_without_an_object_go_while_their_connect_cannot_be_changed() {
+async fn deletes_orphans_while_connect_change_is_blocked() {
     type Obstacle = fn(&FakeApi);
     let obstacles: [(&str, Obstacle); 2] = [
         ("ApiError", |api| {
@@ -123,10 +123,10 @@ async fn connectors_without_an_object_go_while_their_connect_cannot_be_changed()
 }
 
 #[tokio::test]
-async fn a_connector_whose_object_now_names_another_connect_goes() {
+async fn deletes_connector_whose_object_moved_to_another_connect() {
     let (api, worker, ctx) = api_with_worker().await;
     make(&api, &ctx, "in").await;
-    // Deleted, and made again.
+    // Delete and recreate the object.
     let spec = json!({"connectRef": {"name": "another"}, "class": "FileStreamSink"});
     api.put(&path::<Connector>("in"), object("Connector", "in", spec));
     look(&api, &ctx).await;

@@ -9,7 +9,7 @@ use super::object;
 use crate::testing::FakeApi;
 use crate::verdict::Verdict;
 
-/// Whoever lists the Events reads notes: the first must not stand for all that have its reason.
+/// Events with the same reason but different notes must not be merged.
 #[tokio::test]
 async fn each_event_has_its_own_note() {
     let (api, ctx) = FakeApi::start().await;

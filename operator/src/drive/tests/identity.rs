@@ -1,11 +1,11 @@
-//! What is known of a cluster, and what comes of it when volumes or the whole Cluster are gone.
+//! Cluster identity after the loss of volumes or of the Cluster.
 
 use super::*;
 
 pub(super) const IDENTITY: &str = "/api/v1/namespaces/shop/configmaps/demo-identity";
 const FIRST_CLAIM: &str = "/api/v1/namespaces/shop/persistentvolumeclaims/data-demo-0";
 
-/// A cluster of one broker that has been founded.
+/// Returns a bootstrapped single-broker cluster.
 async fn founded() -> (FakeApi, crate::context::Context) {
     let (api, ctx) = FakeApi::start().await;
     api.put(&path::<Cluster>("demo"), object("Cluster", "demo", json!({})));
@@ -20,7 +20,7 @@ async fn founded() -> (FakeApi, crate::context::Context) {
 }
 
 #[tokio::test]
-async fn the_only_volume_is_not_made_anew_unseen() {
+async fn only_volume_is_not_silently_recreated() {
     let (api, ctx) = founded().await;
     api.remove(FIRST_CLAIM);
     for _ in 0..2 {
@@ -29,7 +29,7 @@ async fn the_only_volume_is_not_made_anew_unseen() {
     assert_eq!(api.get(FIRST_CLAIM), None);
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
     assert_eq!(condition(&cluster, "Stalled"), ("True".to_owned(), "VolumeLost".to_owned()));
-    // A person lets it begin anew. To take the ConfigMap away does as well, if the broker began the cluster alone.
+    // Allow a new bootstrap. Deleting the ConfigMap suffices for a sole initial voter.
     api.remove(IDENTITY);
     one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     assert!(api.get(FIRST_CLAIM).is_some());
@@ -37,7 +37,7 @@ async fn the_only_volume_is_not_made_anew_unseen() {
 }
 
 #[tokio::test]
-async fn a_volume_that_a_person_puts_back_is_taken_up_without_labels() {
+async fn adopts_restored_volume_without_labels() {
     let (api, ctx) = founded().await;
     let mut claim = api.get(FIRST_CLAIM).unwrap();
     api.remove(FIRST_CLAIM);
@@ -51,7 +51,7 @@ async fn a_volume_that_a_person_puts_back_is_taken_up_without_labels() {
 }
 
 #[tokio::test]
-async fn a_cluster_made_anew_without_its_volumes_may_be_founded_again() {
+async fn recreated_cluster_without_volumes_bootstraps_again() {
     let (api, ctx) = founded().await;
     let identity = api.get(IDENTITY).unwrap();
     for path in [FIRST_CLAIM, SET, "/api/v1/namespaces/shop/pods/demo-0-0"] {
@@ -68,14 +68,14 @@ async fn a_cluster_made_anew_without_its_volumes_may_be_founded_again() {
 }
 
 #[tokio::test]
-async fn a_cluster_made_anew_waits_until_the_former_one_is_gone() {
+async fn recreated_cluster_waits_for_previous_deletion() {
     let (api, ctx) = founded().await;
     let mut anew = api.get(&path::<Cluster>("demo")).unwrap();
     anew["metadata"]["uid"] = json!("u-another");
     api.put(&path::<Cluster>("demo"), anew);
     one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     assert_eq!(api.writes(), [format!("{}/status", path::<Cluster>("demo"))]);
-    // Its volume is kept. The pod of another broker is on a node that is gone for good.
+    // The volume is retained. Another broker's pod is on a permanently lost node.
     api.remove(SET);
     const POD: &str = "/api/v1/namespaces/shop/pods/demo-0-0";
     let mut pod = api.get(POD).unwrap();
@@ -89,7 +89,7 @@ async fn a_cluster_made_anew_waits_until_the_former_one_is_gone() {
     assert_eq!(api.get(IDENTITY).unwrap()["data"]["founded"], "true");
 }
 
-/// A cluster of three brokers that has been founded.
+/// Returns a bootstrapped three-broker cluster.
 pub(super) async fn three_founded() -> (FakeApi, crate::context::Context) {
     let (api, ctx) = three_brokers(None).await;
     let mut identity = api.get(IDENTITY).unwrap();
@@ -102,7 +102,7 @@ pub(super) fn claim_of(id: i32) -> String {
     format!("/api/v1/namespaces/shop/persistentvolumeclaims/data-demo-{id}")
 }
 
-/// The volume of a broker that was scaled away, and whose volume was kept.
+/// Adds the retained claim of a removed broker.
 fn keep_claim(api: &FakeApi, id: i32) {
     let labels = json!({"vltava.dev/cluster": "demo", "vltava.dev/broker-id": id.to_string()});
     let metadata =
@@ -117,7 +117,7 @@ pub(super) async fn message(api: &FakeApi, ctx: &crate::context::Context) -> Str
 }
 
 #[tokio::test]
-async fn a_volume_that_goes_in_the_middle_of_a_pass_is_not_made_anew_unseen() {
+async fn volume_deleted_mid_reconcile_is_not_silently_recreated() {
     let (api, ctx) = founded().await;
     let mut claim = api.get(FIRST_CLAIM).unwrap();
     claim["metadata"]["uid"] = json!("u-0");
@@ -133,7 +133,7 @@ async fn a_volume_that_goes_in_the_middle_of_a_pass_is_not_made_anew_unseen() {
 }
 
 #[tokio::test]
-async fn one_replacement_makes_no_other_volume_anew() {
+async fn replacement_recreates_no_other_volume() {
     let (api, ctx) = three_founded().await;
     let mut cluster = api.get(&path::<Cluster>("demo")).unwrap();
     cluster["status"]["scaling"] = json!({"adding": [2], "replacing": {"id": 1, "claimUid": ""}});
@@ -147,7 +147,7 @@ async fn one_replacement_makes_no_other_volume_anew() {
 }
 
 #[tokio::test]
-async fn a_cluster_made_anew_waits_for_the_volume_that_it_had() {
+async fn recreated_cluster_waits_for_its_volume() {
     let (api, ctx) = founded().await;
     for path in [FIRST_CLAIM, SET, "/api/v1/namespaces/shop/pods/demo-0-0"] {
         api.remove(path);
@@ -171,7 +171,7 @@ async fn a_cluster_made_anew_waits_for_the_volume_that_it_had() {
 }
 
 #[tokio::test]
-async fn a_change_of_mind_counts_before_the_cache_has_it() {
+async fn revert_takes_effect_despite_stale_cache() {
     let (api, ctx) = three_founded().await;
     change(&api, "/spec/brokers/replicas", json!(2));
     let seen = guard::<Cluster>(&api, "demo");
@@ -182,7 +182,7 @@ async fn a_change_of_mind_counts_before_the_cache_has_it() {
 }
 
 #[tokio::test]
-async fn a_broker_that_somebody_deleted_with_its_volume_does_not_come_back_empty_unseen() {
+async fn broker_deleted_with_volume_does_not_silently_return_empty() {
     let (api, ctx) = three_founded().await;
     message(&api, &ctx).await;
     let (set, pod) = (SET.replace("demo-0", "demo-2"), "/api/v1/namespaces/shop/pods/demo-2-0");
@@ -204,7 +204,7 @@ fn force(api: &FakeApi, path: &str) {
     api.put(path, object);
 }
 
-/// A cluster that three brokers began, and of which one is left.
+/// Returns a cluster scaled down from three brokers to one.
 async fn shrunk() -> (FakeApi, crate::context::Context) {
     let (api, ctx) = three_founded().await;
     change(&api, "/spec/brokers/replicas", json!(1));
@@ -220,7 +220,7 @@ async fn shrunk() -> (FakeApi, crate::context::Context) {
     (api, ctx)
 }
 
-/// What the broker is told of who votes, now that it is to found the cluster with an empty volume.
+/// Asserts that the broker is configured to bootstrap as the sole voter.
 fn votes_alone(api: &FakeApi) {
     let identity = api.get(IDENTITY).unwrap();
     assert_eq!((&identity["data"]["voters"], identity["data"].get("founded")), (&json!("0"), None));
@@ -232,7 +232,7 @@ fn votes_alone(api: &FakeApi) {
 }
 
 #[tokio::test]
-async fn who_is_left_of_three_votes_alone_when_it_begins_anew() {
+async fn last_of_three_brokers_bootstraps_as_sole_voter() {
     let (api, ctx) = shrunk().await;
     force(&api, FIRST_CLAIM);
     for _ in 0..2 {
@@ -249,7 +249,7 @@ async fn who_is_left_of_three_votes_alone_when_it_begins_anew() {
 }
 
 #[tokio::test]
-async fn who_has_lost_its_claim_and_all_others_begins_anew_when_a_person_says_so() {
+async fn last_broker_without_claim_bootstraps_on_request() {
     let (api, ctx) = shrunk().await;
     api.remove(FIRST_CLAIM);
     let said = message(&api, &ctx).await;
@@ -265,7 +265,7 @@ async fn who_has_lost_its_claim_and_all_others_begins_anew_when_a_person_says_so
 }
 
 #[tokio::test]
-async fn a_cluster_does_not_begin_anew_beside_volumes_of_its_former_brokers() {
+async fn former_volumes_block_new_bootstrap() {
     for (is_gone, forced) in [(false, FIRST_CLAIM), (true, FIRST_POD)] {
         let (api, ctx) = shrunk().await;
         [1, 2].iter().for_each(|id| keep_claim(&api, *id));

@@ -1,4 +1,4 @@
-//! Images that a spec names for a while.
+//! Setting and removing an explicit image.
 
 use super::*;
 
@@ -9,7 +9,7 @@ fn image(api: &FakeApi, set: &str) -> Value {
     set["spec"]["template"]["spec"]["containers"][0]["image"].clone()
 }
 
-/// Writes a spec as it is in a file: what is not in it is not there.
+/// Replaces the whole spec, as applying a file does.
 fn apply<K: Resource<DynamicType = ()>>(api: &FakeApi, kind: &str, spec: Value) {
     let status = api.get(&path::<K>("demo")).map(|there| there["status"].clone());
     let mut new = object(kind, "demo", spec);
@@ -23,7 +23,7 @@ async fn passes<K: Reconciled + DeserializeOwned>(api: &FakeApi, ctx: &crate::co
     }
 }
 
-/// Says of the pod of broker 0 that its image cannot be pulled.
+/// Marks broker 0's pod as failing to pull its image.
 fn fail_to_pull(api: &FakeApi) {
     let waiting = json!({"reason": "ImagePullBackOff", "message": "not found"});
     let container = json!({"name": "broker", "image": TYPO, "imageID": "", "ready": false, "restartCount": 0,
@@ -35,7 +35,7 @@ fn fail_to_pull(api: &FakeApi) {
 }
 
 #[tokio::test]
-async fn brokers_get_their_old_image_back_with_their_old_file() {
+async fn reverting_manifest_restores_broker_image() {
     let (api, ctx) = FakeApi::start().await;
     let file = json!({"brokers": {"replicas": 1}});
     apply::<Cluster>(&api, "Cluster", file.clone());
@@ -52,7 +52,7 @@ async fn brokers_get_their_old_image_back_with_their_old_file() {
 }
 
 #[tokio::test]
-async fn workers_get_their_old_image_back_with_their_old_file() {
+async fn reverting_manifest_restores_worker_image() {
     let (api, ctx) = FakeApi::start().await;
     let mut cluster = object("Cluster", "main", json!({}));
     let ready = json!({"type": "Ready", "status": "True", "reason": "Ready", "message": "", "observedGeneration": 1,
@@ -70,7 +70,7 @@ async fn workers_get_their_old_image_back_with_their_old_file() {
     assert_eq!(image(&api, "demo-connect"), "vltava:1");
 }
 
-/// What an operator of an older release has made says nothing of where its image is from.
+/// Objects from older operators do not record the origin of their image.
 #[tokio::test]
 async fn an_upgrade_of_the_operator_changes_no_image() {
     let (api, ctx) = three_brokers(None).await;
@@ -84,7 +84,7 @@ async fn an_upgrade_of_the_operator_changes_no_image() {
     let ctx = crate::context::Context { config, ..ctx };
     passes::<Cluster>(&api, &ctx).await;
     assert_eq!(sets(&api.writes()), [""; 0]);
-    // The spec names what runs: it is noted, so that the default comes once the spec does not name it any more.
+    // Naming the running image is recorded, so that removing the field selects the default.
     let spec =
         json!({"brokers": {"replicas": 3}, "config": {"num.partitions": "1"}, "image": "vltava:1"});
     apply::<Cluster>(&api, "Cluster", spec);

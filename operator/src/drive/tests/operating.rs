@@ -1,4 +1,4 @@
-//! Settings of pods, configs that change at run time, and upgrades on request.
+//! Pod settings, dynamic configs and requested upgrades.
 
 use super::*;
 use crate::config::OperatorConfig;
@@ -6,7 +6,8 @@ use crate::context::Context;
 
 const SET: &str = "/apis/apps/v1/namespaces/shop/statefulsets/demo-1";
 
-/// The StatefulSets that two passes write. A broker that crashes gets a changed spec without anybody being asked.
+/// Returns the StatefulSets written by two reconciles. Crashing brokers are updated without safety
+/// checks.
 async fn restarted(api: &FakeApi, ctx: &Context) -> Vec<String> {
     api.writes();
     for _ in 0..2 {
@@ -51,7 +52,7 @@ async fn settings_of_pods_reach_one_broker_at_a_time() {
 }
 
 #[tokio::test]
-async fn a_config_that_changes_at_run_time_is_announced_and_restarts_nobody() {
+async fn dynamic_config_is_announced_and_restarts_nothing() {
     let (api, ctx) = three_brokers(Some(1)).await;
     let config = json!({"num.partitions": "1", "message.max.bytes": "2000000"});
     let shown = warnings(&api, &ctx, "/spec/config", config.clone()).await;

@@ -1,4 +1,4 @@
-//! Passes over a SchemaRegistry.
+//! SchemaRegistry reconciles.
 
 use crds::SchemaRegistry;
 
@@ -24,7 +24,7 @@ async fn pass(api: &FakeApi, ctx: &Context, mut spec: Value) -> Value {
 }
 
 #[tokio::test]
-async fn instances_get_their_settings_and_an_address_of_their_own() {
+async fn instances_get_settings_and_unique_addresses() {
     let (api, ctx) = FakeApi::start().await;
     put_cluster(&api, "True");
     let config =
@@ -53,7 +53,7 @@ async fn instances_get_their_settings_and_an_address_of_their_own() {
 }
 
 #[tokio::test]
-async fn instances_begin_with_all_brokers_and_scale_without_them_and_without_a_restart() {
+async fn instances_need_brokers_to_start_but_scale_without_restart() {
     let (api, ctx) = FakeApi::start().await;
     put_cluster(&api, "False");
     assert_eq!(condition(&pass(&api, &ctx, json!({})).await, "Ready").1, "ClusterNotReady");

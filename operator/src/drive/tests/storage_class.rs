@@ -1,4 +1,4 @@
-//! A storage class, or a size, that was a mistake.
+//! Correcting a wrong storage class or size.
 
 use super::identity::{claim_of, message};
 use super::*;
@@ -23,7 +23,7 @@ async fn with_claim(phase: &str, volume: Option<&str>) -> (FakeApi, crate::conte
 }
 
 #[tokio::test]
-async fn a_claim_without_a_volume_is_made_anew_as_the_spec_asks() {
+async fn recreates_unbound_claim_from_spec() {
     for (field, wrong, right) in [
         ("storageClassName", json!("fats"), json!("fast")),
         ("storageClassName", json!("fats"), json!(null)),
@@ -61,7 +61,7 @@ async fn a_claim_with_a_volume_stays_in_its_storage_class() {
             (&claim["metadata"]["uid"], &claim["spec"]["storageClassName"]),
             (&json!("u-0"), &json!("fats"))
         );
-        // By that the API server refuses another change of the storage class.
+        // This status field makes the storage class immutable.
         let cluster = api.get(&path::<Cluster>("demo")).unwrap();
         assert_eq!(cluster["status"]["volumes"], 1);
     }

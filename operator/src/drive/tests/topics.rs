@@ -1,4 +1,5 @@
-//! Topics whose objects are deleted. There is no broker behind these, so a finalizer that goes says that no topic was deleted.
+//! Deletion of Topic objects. There is no broker, so a removed finalizer means that no topic was
+//! deleted.
 
 use futures_util::future::join_all;
 
@@ -8,7 +9,7 @@ use crate::installation::Installation;
 
 const FINALIZERS: &str = "/metadata/finalizers";
 
-/// An object for the topic `lines`, which goes with it.
+/// Creates a Topic for `lines` with the `delete` policy.
 fn make(api: &FakeApi, name: &str, created: u32) {
     let spec =
         json!({"clusterRef": {"name": "demo"}, "topicName": "lines", "deletionPolicy": "delete"});
@@ -31,7 +32,7 @@ async fn api_with_cluster() -> (FakeApi, crate::context::Context) {
     (api, ctx)
 }
 
-/// What is left of the finalizers after a pass over a deleted object, and what its status says.
+/// Reconciles a deleted object and returns its finalizer count and status.
 async fn pass(api: &FakeApi, ctx: &crate::context::Context, name: &str) -> (usize, String) {
     one::<Topic>(&guard(api, name), ctx).await.unwrap();
     let topic = api.get(&path::<Topic>(name)).unwrap();
@@ -91,7 +92,7 @@ async fn of_two_objects_that_are_deleted_one_after_the_other_none_keeps_the_topi
 }
 
 #[tokio::test]
-async fn many_topics_that_go_at_once_are_looked_up_together() {
+async fn batches_lookups_for_concurrent_deletions() {
     let (api, ctx) = api_with_cluster().await;
     let names: Vec<String> = (0..40).map(|number| format!("lines-{number}")).collect();
     for name in &names {
@@ -104,7 +105,7 @@ async fn many_topics_that_go_at_once_are_looked_up_together() {
 }
 
 #[tokio::test]
-async fn a_topic_that_nobody_names_any_more_is_deleted_in_the_end() {
+async fn eventually_deletes_unreferenced_topic() {
     let (api, ctx) = api_with_cluster().await;
     make(&api, "lines", 1);
     make(&api, "copy", 2);
@@ -116,7 +117,7 @@ async fn a_topic_that_nobody_names_any_more_is_deleted_in_the_end() {
 }
 
 #[tokio::test]
-async fn a_change_of_mind_keeps_the_topic_before_the_cache_has_it() {
+async fn revert_keeps_topic_despite_stale_cache() {
     type Change = fn(&mut Value);
     let changes: [(&str, Change); 3] = [
         ("another policy", |topic| topic["spec"]["deletionPolicy"] = json!("retain")),
@@ -143,7 +144,7 @@ async fn a_change_of_mind_keeps_the_topic_before_the_cache_has_it() {
 }
 
 #[tokio::test]
-async fn a_namespace_that_is_being_deleted_is_not_kept_by_its_topics() {
+async fn topics_do_not_block_namespace_deletion() {
     let (api, ctx) = FakeApi::start().await;
     make(&api, "lines", 1);
     delete(&api, "lines");

@@ -1,4 +1,4 @@
-//! Somebody else changes the StatefulSets of brokers, as `kubectl rollout restart` does.
+//! External changes to broker StatefulSets, as by `kubectl rollout restart`.
 
 use super::identity::message;
 use super::*;
@@ -8,7 +8,7 @@ fn strategy(api: &FakeApi, id: i32) -> Value {
     set["spec"]["updateStrategy"]["type"].clone()
 }
 
-/// What `kubectl rollout restart` does, once the StatefulSet's controller has seen it.
+/// Simulates `kubectl rollout restart` and the StatefulSet controller's response.
 fn restart(api: &FakeApi, id: i32) {
     let path = SET.replace("demo-0", &format!("demo-{id}"));
     let mut set = api.get(&path).unwrap();
@@ -18,7 +18,7 @@ fn restart(api: &FakeApi, id: i32) {
     api.put(&path, set);
 }
 
-/// As the StatefulSets of older releases are, and those of brokers that have just started.
+/// Covers StatefulSets of older releases and of newly started brokers.
 #[tokio::test]
 async fn brokers_that_are_ready_restart_only_in_their_turn() {
     let (api, ctx) = three_brokers(Some(1)).await;
@@ -41,7 +41,7 @@ async fn brokers_that_are_ready_restart_only_in_their_turn() {
 }
 
 #[tokio::test]
-async fn a_restart_of_all_stateful_sets_waits_for_the_brokers_word() {
+async fn external_restart_waits_for_safety_check() {
     let (api, ctx) = three_brokers(None).await;
     let reason =
         |api: &FakeApi| condition(&api.get(&path::<Cluster>("demo")).unwrap(), "Reconciling").1;

@@ -1,11 +1,11 @@
-//! The first passes over a cluster that an older release of the operator has made, while no broker answers.
+//! First reconciles of a cluster from an older operator, while no broker responds.
 
 use super::identity::{IDENTITY, message};
 use super::*;
 
 const CONFIG: &str = "/api/v1/namespaces/shop/configmaps/demo-broker-config";
 
-/// Leaves of the ConfigMap what older releases wrote.
+/// Strips the ConfigMap to the keys that older releases wrote.
 fn forget_notes(api: &FakeApi) {
     let mut identity = api.get(IDENTITY).unwrap();
     let data = identity["data"].as_object_mut().unwrap();
@@ -13,7 +13,7 @@ fn forget_notes(api: &FakeApi) {
     api.put(IDENTITY, identity);
 }
 
-/// Whether the brokers are told to acknowledge on two copies.
+/// Returns whether the brokers' minimum ISR is two.
 fn waits_for_two(api: &FakeApi) -> bool {
     let config = api.get(CONFIG).unwrap();
     let properties = config["data"]["broker.properties"].as_str().unwrap();
@@ -33,7 +33,7 @@ async fn a_cluster_that_lacks_a_stateful_set_does_not_grow() {
 }
 
 #[tokio::test]
-async fn a_cluster_that_grows_waits_for_one_copy_until_its_brokers_say_of_which_release_they_are() {
+async fn growing_cluster_keeps_min_isr_one_until_release_is_known() {
     let (api, ctx) = FakeApi::start().await;
     let spec = json!({"brokers": {"replicas": 1}});
     api.put(&path::<Cluster>("demo"), object("Cluster", "demo", spec));

@@ -1,4 +1,4 @@
-//! Passes over Users. Only those of [`logins`] have a broker.
+//! User reconciles. Only the [`logins`] tests have a broker.
 
 use crds::user::resource::User;
 use k8s_openapi::api::core::v1::Secret;
@@ -27,7 +27,7 @@ pub(super) fn put_cluster(api: &FakeApi, mode: &str) {
     api.put(&path::<Cluster>("main"), cluster);
 }
 
-/// Gives it a new authority.
+/// Creates a new CA for the cluster.
 pub(super) fn put_authority(api: &FakeApi) -> Authority {
     let requests = Requests { cluster: "main".into(), ..Requests::default() };
     let authority = Authority::first(&requests, Timestamp::now()).unwrap();
@@ -52,7 +52,7 @@ pub(super) fn put_user(api: &FakeApi, mut spec: Value) {
 }
 
 #[tokio::test]
-async fn on_an_open_cluster_a_user_says_that_it_has_no_effect() {
+async fn user_reports_no_effect_on_open_cluster() {
     let (api, ctx) = FakeApi::start().await;
     put_cluster(&api, "disabled");
     put_user(&api, json!({"authentication": {"type": "scram-sha-512"}}));
@@ -62,7 +62,7 @@ async fn on_an_open_cluster_a_user_says_that_it_has_no_effect() {
 }
 
 #[tokio::test]
-async fn the_secret_of_somebody_else_stays_and_a_user_goes_without_its_cluster() {
+async fn keeps_foreign_secret_and_deletes_user_without_cluster() {
     let (api, ctx) = FakeApi::start().await;
     put_cluster(&api, "required");
     put_authority(&api);

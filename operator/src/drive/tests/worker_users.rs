@@ -19,7 +19,7 @@ async fn pass<K: Reconciled>(api: &FakeApi, ctx: &Context, name: &str) -> Value 
     api.get(&path::<K>(name)).unwrap()
 }
 
-/// What the User's controller would do.
+/// Simulates the User controller.
 pub(super) fn make_ready(api: &FakeApi, name: &str) {
     let mut user = api.get(&path::<User>(name)).unwrap();
     let ready = json!({"type": "Ready", "status": "True", "reason": "Ready", "message": "",
@@ -36,7 +36,7 @@ fn topics(api: &FakeApi, user: &str) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn instances_change_over_once_their_user_is_ready_and_back() {
+async fn instances_switch_to_login_when_user_is_ready_and_back() {
     let (api, mut ctx) = FakeApi::start().await;
     let spec = json!({"clusterRef": {"name": "main"}});
     api.put(&path::<SchemaRegistry>("x"), object("SchemaRegistry", "x", spec));
@@ -69,14 +69,14 @@ async fn instances_change_over_once_their_user_is_ready_and_back() {
     put_cluster(&api, "disabled");
     pass::<SchemaRegistry>(&api, &ctx, "x").await;
     assert_eq!(worker()["args"], open["spec"]["template"]["spec"]["containers"][0]["args"]);
-    // This API server takes no label away.
+    // The fake API server does not remove labels.
     api.put(&set, open);
     pass::<SchemaRegistry>(&api, &ctx, "x").await;
     assert_eq!(api.get(&path::<User>("x-registry")), None);
 }
 
 #[tokio::test]
-async fn a_user_of_somebody_else_is_not_taken_over() {
+async fn foreign_user_is_not_adopted() {
     let (api, ctx) = FakeApi::start().await;
     put_cluster(&api, "required");
     let spec = json!({"clusterRef": {"name": "main"}, "authentication": {"type": "tls"}});
@@ -89,7 +89,7 @@ async fn a_user_of_somebody_else_is_not_taken_over() {
 }
 
 #[tokio::test]
-async fn a_connector_has_its_rights_from_before_it_is_made_until_it_is_changed() {
+async fn connector_has_acls_from_before_creation_until_changed() {
     let (api, ctx) = FakeApi::start().await;
     let (workers, connect) = FakeWorker::start().await;
     let ctx = Context { connect, ..ctx };
@@ -130,7 +130,7 @@ async fn a_connector_has_its_rights_from_before_it_is_made_until_it_is_changed()
     put_sink(json!({"topics": "b"}));
     start().await;
     assert_eq!(others(), ["a", "b"]);
-    // Nobody says what runs while the worker restarts.
+    // The running connectors are unknown while the worker restarts.
     api.remove(POD);
     start().await;
     assert_eq!(others(), ["a", "b"]);

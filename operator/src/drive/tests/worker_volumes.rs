@@ -1,9 +1,9 @@
-//! A storage class, or a size, of workers' volumes that was a mistake.
+//! Correcting a wrong storage class or size of worker volumes.
 
 use super::*;
 use crate::context::Context;
 
-/// A kind that has workers. There is one of them, of object `x`.
+/// A kind with workers. Tests use one worker of object `x`.
 trait Workers: Reconciled + DeserializeOwned {
     const SET: &'static str;
     const CLAIM: &'static str;
@@ -29,8 +29,8 @@ impl Workers for StreamsApp {
     }
 }
 
-/// One pass. No broker answers here, and without one only workers that are there are looked after: so there is a StatefulSet, if need be one
-/// that says nothing.
+/// Reconciles once. Without a broker only existing workers are managed, so this ensures that a
+/// StatefulSet exists.
 async fn pass<K: Workers>(api: &FakeApi, ctx: &Context) {
     if api.get(K::SET).is_none() {
         let name = K::SET.rsplit('/').next();
@@ -45,7 +45,8 @@ fn set_storage<K: Workers>(api: &FakeApi, storage: Value) {
     api.put(&path::<K>("x"), object);
 }
 
-/// Workers whose storage class does not exist, with a claim that says this beside. It goes with the StatefulSet.
+/// Creates workers with an unknown storage class and a claim with the extra fields `says`, deleted
+/// with the StatefulSet.
 async fn with_claim<K: Workers>(phase: &str, says: &Value) -> (FakeApi, Context) {
     let (api, ctx) = FakeApi::start().await;
     api.put(&path::<Cluster>("main"), object("Cluster", "main", json!({})));
@@ -81,7 +82,7 @@ async fn is_made_anew<K: Workers>() {
         let (api, ctx) = with_claim::<K>("Pending", &json!({})).await;
         set_storage::<K>(&api, storage.clone());
         pass::<K>(&api, &ctx).await;
-        // It would make the claim again as it was.
+        // The old StatefulSet would recreate the same claim.
         assert_eq!(deleted(&api), [K::SET]);
         let status = &api.get(&path::<K>("x")).unwrap()["status"];
         assert_eq!(status.get("volumes"), None, "and it may be corrected again");
@@ -102,7 +103,7 @@ async fn is_made_anew<K: Workers>() {
 }
 
 #[tokio::test]
-async fn a_claim_without_a_volume_is_made_anew_as_the_spec_asks() {
+async fn recreates_unbound_claim_from_spec() {
     is_made_anew::<Connect>().await;
     is_made_anew::<StreamsApp>().await;
 }
@@ -124,7 +125,7 @@ async fn stays<K: Workers>() {
         assert_eq!(deleted(&api), [""; 0], "{phase} {says}");
         let claim = api.get(K::CLAIM).unwrap();
         assert_eq!(claim["spec"]["storageClassName"], "fats");
-        // By that the API server refuses another change of the storage class.
+        // This status field makes the storage class immutable.
         let object = api.get(&path::<K>("x")).unwrap();
         assert_eq!(object["status"]["volumes"], 1);
     }
@@ -136,9 +137,9 @@ async fn a_claim_with_a_volume_stays_in_its_storage_class() {
     stays::<StreamsApp>().await;
 }
 
-/// Its claim is kept, and the next Connect of its name takes it up.
+/// The claim is retained and adopted by the next Connect of that name.
 #[tokio::test]
-async fn a_connect_that_is_made_anew_may_have_another_storage_class() {
+async fn recreated_connect_may_change_storage_class() {
     let (api, ctx) = with_claim::<Connect>("Pending", &json!({})).await;
     api.remove(Connect::SET);
     set_storage::<Connect>(&api, json!({"size": "1Gi", "storageClassName": "fast"}));

@@ -1,4 +1,4 @@
-//! Zones of nodes, which pods learn by a label.
+//! Copying node zones to pod labels.
 
 use super::*;
 
@@ -9,7 +9,7 @@ fn zone(api: &FakeApi) -> Value {
 }
 
 #[tokio::test]
-async fn a_pod_whose_zone_nobody_may_read_is_labelled_too() {
+async fn labels_pod_when_node_is_unreadable() {
     let (api, ctx) = three_brokers(None).await;
     api.refuse(&["/api/v1/nodes/n".to_owned()]);
     one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
@@ -17,7 +17,7 @@ async fn a_pod_whose_zone_nobody_may_read_is_labelled_too() {
 }
 
 #[tokio::test]
-async fn a_pod_learns_its_zone_though_its_cluster_has_a_mistake() {
+async fn labels_pod_despite_invalid_spec() {
     let (api, ctx) = three_brokers(None).await;
     change(&api, "/spec/brokers/replicas", json!(0));
     one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();

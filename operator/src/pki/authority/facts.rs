@@ -1,4 +1,4 @@
-//! What a certificate says.
+//! Certificate parsing.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -10,7 +10,7 @@ use x509_parser::pem::parse_x509_pem;
 
 use super::Subject;
 
-/// What a certificate says.
+/// The parsed fields of a certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Facts {
     pub(crate) common_name: String,
@@ -26,7 +26,7 @@ pub(crate) struct Facts {
 }
 
 impl Facts {
-    /// Reads the first certificate of a text.
+    /// Parses the first certificate in `pem`.
     pub(crate) fn read(pem: &str) -> Option<Self> {
         with_certificate(pem, |certificate| {
             let name = certificate.subject().iter_common_name().next();
@@ -48,7 +48,7 @@ impl Facts {
         })
     }
 
-    /// Whether less than a third of its time is left.
+    /// Returns whether less than a third of the lifetime remains.
     pub(super) fn is_due(&self, now: Timestamp) -> bool {
         self.not_after.duration_since(now) < self.not_after.duration_since(self.not_before) / 3
     }
@@ -62,7 +62,7 @@ impl Facts {
     }
 }
 
-/// Looks at the first certificate of a text.
+/// Calls a function with the first certificate in a PEM text.
 pub(super) fn with_certificate<T>(
     pem: &str,
     look: impl FnOnce(&X509Certificate<'_>) -> Option<T>,

@@ -1,10 +1,12 @@
-//! Reads a private key. cert-manager writes PKCS#1 and SEC 1 by default, and rcgen takes only PKCS#8.
+//! Reads a private key. cert-manager writes PKCS#1 and SEC 1 by default, and rcgen takes only
+//! PKCS#8.
 
 use rcgen::KeyPair;
 use rustls::pki_types::PrivateKeyDer;
 use rustls::pki_types::pem::PemObject as _;
 
-/// The contents of an AlgorithmIdentifier: rsaEncryption (RFC 3279), and id-ecPublicKey on two curves (RFC 5480).
+/// The contents of an AlgorithmIdentifier: rsaEncryption (RFC 3279), and id-ecPublicKey on two
+/// curves (RFC 5480).
 const RSA: &[u8] = b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01\x01\x05\x00";
 const P256: &[u8] = b"\x06\x07\x2a\x86\x48\xce\x3d\x02\x01\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07";
 const P384: &[u8] = b"\x06\x07\x2a\x86\x48\xce\x3d\x02\x01\x06\x05\x2b\x81\x04\x00\x22";
@@ -12,7 +14,7 @@ const VERSION_0: &[u8] = b"\x02\x01\x00";
 const SEQUENCE: u8 = 0x30;
 const OCTET_STRING: u8 = 0x04;
 
-/// The first key of a text, if it can sign.
+/// Parses the first key in `pem`, if it can sign.
 pub(super) fn read(pem: &str) -> Option<KeyPair> {
     let key = PrivateKeyDer::from_pem_slice(pem.as_bytes()).ok()?;
     let bytes = key.secret_der();
@@ -49,7 +51,7 @@ mod tests {
         for curve in [&rcgen::PKCS_ECDSA_P256_SHA256, &rcgen::PKCS_ECDSA_P384_SHA384] {
             let key = KeyPair::generate_for(curve).unwrap();
             let info = key.serialize_der();
-            // The ECPrivateKey is a sequence that begins with version 1, and ends where the whole does.
+            // The ECPrivateKey is the trailing sequence that starts with version 1.
             let version =
                 info.windows(4).position(|bytes| bytes == [2, 1, 1, OCTET_STRING]).unwrap();
             let inner = k8s_openapi::ByteString(value(SEQUENCE, &info[version..]).unwrap());

@@ -1,7 +1,8 @@
-//! The certificate authority of one cluster. It signs the certificates of brokers, workers, Users and the operator.
+//! The certificate authority of one cluster. It signs the certificates of brokers, workers, Users
+//! and the operator.
 //!
-//! [`signer`] makes certificates, [`facts`] reads them, [`stored`] keeps the authority in a Secret that no pod mounts, and
-//! [`rotation`] decides when it is renewed or replaced.
+//! [`signer`] issues certificates, [`facts`] parses them, [`stored`] persists the CA in a Secret
+//! that no pod mounts, and [`rotation`] renews or replaces it.
 
 mod facts;
 mod key;
@@ -28,12 +29,12 @@ pub(crate) const HOLDER_CLUSTER: &str = "vltava.dev/authority";
 /// On such a Secret: the namespace of the Cluster.
 pub(crate) const HOLDER_NAMESPACE: &str = "vltava.dev/authority-namespace";
 
-/// Whom a certificate is for.
+/// The subject of a certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Subject {
     /// The name of its principal.
     pub(crate) common_name: String,
-    /// Host names and IP addresses under which it serves. Without any, the certificate is for a client only.
+    /// Subject alternative names. Empty for a client-only certificate.
     pub(crate) server_names: Vec<String>,
 }
 
@@ -51,36 +52,36 @@ impl std::fmt::Debug for Issued {
     }
 }
 
-/// Who signs, and who is trusted beside it while it is replaced.
+/// The active CA, and the additional CA trusted during a replacement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Authority {
     signer: Signer,
     phase: Phase,
-    /// Since when everything that the phase waits for has been verified.
+    /// When the current phase was first verified.
     verified_at: Option<Timestamp>,
-    /// The values of the annotations that have been acted upon.
+    /// The last handled annotation values.
     renewed_for: Option<String>,
     replaced_for: Option<String>,
-    /// Whether the signer was copied from a person's Secret: the operator does not renew that.
+    /// Whether the signer is user-provided, and therefore not renewed by the operator.
     is_given: bool,
-    /// The same of the one that [`Phase::Trusting`] has.
+    /// Whether the signer in [`Phase::Trusting`] is user-provided.
     is_next_given: bool,
     trusted_pem: String,
 }
 
-/// How far a replacement is.
+/// The phase of a CA replacement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Phase {
-    /// None is under way.
+    /// No replacement is in progress.
     Stable,
-    /// Everybody is to trust this one too, which signs nothing yet.
+    /// The new CA is being distributed, but does not sign yet.
     Trusting(Signer),
-    /// Certificates are issued anew; the authority with this certificate is still trusted.
+    /// Certificates are being reissued. This old CA certificate is still trusted.
     Issuing(String),
 }
 
 impl Phase {
-    /// As the status shows it.
+    /// Returns the name shown in the status.
     pub(crate) fn name(&self) -> &'static str {
         match self {
             Self::Stable => "Stable",
@@ -91,17 +92,17 @@ impl Phase {
 }
 
 impl Authority {
-    /// The certificates of all authorities that are to be trusted now.
+    /// Returns the current trust bundle.
     pub(crate) fn trusted_pem(&self) -> &str {
         &self.trusted_pem
     }
 
-    /// Makes a key and a certificate for it.
+    /// Generates a key and issues a certificate for it.
     pub(crate) fn issue(&self, subject: &Subject, now: Timestamp) -> Result<Issued, IssueError> {
         self.signer.issue(subject, now)
     }
 
-    /// Whether a certificate may stay. If not it is near its end, of another authority, or has other names.
+    /// Returns `false` if a certificate is near expiry, from another CA, or has different names.
     pub(crate) fn is_current(
         &self,
         certificate_pem: &str,
@@ -110,7 +111,7 @@ impl Authority {
     ) -> bool {
         let Some(facts) = Facts::read(certificate_pem) else { return false };
         let own = self.signer.facts();
-        // No certificate outlasts its authority, so another one would end as early.
+        // Certificates cannot outlive their CA, so reissuing would not extend this one.
         let lasts = !facts.is_due(now) || facts.not_after >= own.not_after;
         lasts
             && facts.not_before >= own.not_before
@@ -118,7 +119,7 @@ impl Authority {
             && self.signer.has_signed(certificate_pem)
     }
 
-    /// Who signs now.
+    /// Returns the active signer.
     pub(crate) fn signer(&self) -> &Signer {
         &self.signer
     }
@@ -127,7 +128,7 @@ impl Authority {
         &self.phase
     }
 
-    /// The same at the beginning of a phase.
+    /// Transitions to `phase`.
     fn entering(self, signer: Signer, phase: Phase) -> Self {
         let other = match &phase {
             Phase::Stable => "",
@@ -153,7 +154,8 @@ impl Authority {
     }
 }
 
-/// The labels of every Secret that holds a cluster's `ca.crt`. A replacement of the authority waits for all of them.
+/// The labels of every Secret that holds a cluster's `ca.crt`. A replacement of the authority waits
+/// for all of them.
 pub(crate) fn holder_labels(namespace: &str, cluster_name: &str) -> Map {
     Map::from([
         (HOLDER_CLUSTER.to_owned(), cluster_name.to_owned()),

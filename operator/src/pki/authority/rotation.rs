@@ -1,14 +1,14 @@
-//! When an authority is renewed, and the steps by which it is replaced. No I/O.
+//! CA renewal and replacement. No I/O.
 //!
-//! A replacement: everybody trusts both ([`Phase::Trusting`]); the new one signs everything anew ([`Phase::Issuing`]); the old one is
-//! dropped. A phase ends when it has been verified, and the overlap has passed since. Each step is one write of the Secret, and all
-//! else follows from that, so the operator may be killed anywhere.
+//! A replacement first trusts both CAs ([`Phase::Trusting`]), then reissues all certificates
+//! ([`Phase::Issuing`]), and finally drops the old CA. Each phase ends one overlap period after it
+//! is verified. Each step is a single Secret write, so the operator may crash at any point.
 
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 
 use super::{Authority, IssueError, Phase, Signer};
 
-/// What the Cluster asks of its authority.
+/// The Cluster's CA settings and requests.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Requests {
     /// The name of the Cluster.
@@ -18,16 +18,16 @@ pub(crate) struct Requests {
     /// The values of the annotations.
     pub(crate) renew: Option<String>,
     pub(crate) replace: Option<String>,
-    /// Time for applications to read their Secrets again, in each phase.
+    /// Time for applications to reload their Secrets in each phase.
     pub(crate) overlap: SignedDuration,
 }
 
-/// What was found of the phase that is under way.
+/// The verification result of the current phase.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Progress {
-    /// Every broker and every Secret is as far as the phase asks.
+    /// All brokers and Secrets have reached the phase.
     Verified,
-    /// This one is not.
+    /// Describes a broker or Secret that has not.
     Waiting(String),
 }
 
@@ -42,7 +42,7 @@ impl Authority {
         })
     }
 
-    /// The authority after at most one step.
+    /// Advances the CA by at most one step.
     pub(crate) fn next(
         &self,
         requests: &Requests,
@@ -51,7 +51,7 @@ impl Authority {
     ) -> Result<Self, IssueError> {
         let (signer, phase) = match &self.phase {
             Phase::Stable => return self.begin(requests, now),
-            // It has signed nothing yet, so it can be given up for what the spec names now.
+            // The pending CA has signed nothing, so it can be discarded if the spec changed.
             Phase::Trusting(next)
                 if requests.given.as_ref() != self.is_next_given.then_some(next) =>
             {
@@ -62,7 +62,7 @@ impl Authority {
             }
             Phase::Issuing(_) => (self.signer.clone(), Phase::Stable),
         };
-        // Nobody can use an authority that has ended, so nobody is waited for.
+        // An expired CA is unusable, so there is no reason to wait.
         let has_ended = self.signer.facts().not_after <= now;
         let is_verified = *progress == Progress::Verified;
         let is_over = self.overlap_ends(requests).is_some_and(|end| end <= now);
@@ -70,16 +70,16 @@ impl Authority {
             let is_given = if phase == Phase::Stable { self.is_given } else { self.is_next_given };
             return Ok(Self { is_given, ..self.clone().entering(signer, phase) });
         }
-        // A broker that restarts meanwhile does not make the overlap begin again.
+        // A broker restart does not reset the overlap.
         Ok(Self { verified_at: self.verified_at.or(is_verified.then_some(now)), ..self.clone() })
     }
 
-    /// When the phase that has been verified ends.
+    /// Returns when the verified phase ends.
     pub(crate) fn overlap_ends(&self, requests: &Requests) -> Option<Timestamp> {
         self.verified_at?.saturating_add(requests.overlap).ok()
     }
 
-    /// Renews the authority or begins to replace it, if there is a reason.
+    /// Renews the CA or starts a replacement, if needed.
     fn begin(&self, requests: &Requests, now: Timestamp) -> Result<Self, IssueError> {
         let is_new = |asked: &Option<String>, done| asked.is_some() && asked != done;
         let answered = Self {

@@ -1,4 +1,4 @@
-//! An authority's certificate with its key, and the certificates that it makes. No I/O.
+//! A CA key pair and certificate issuance. No I/O.
 
 use std::time::Duration;
 
@@ -13,11 +13,11 @@ use super::{Issued, Subject, key};
 
 const AUTHORITY_LIFETIME: SignedDuration = SignedDuration::from_hours(10 * 365 * 24);
 const CERTIFICATE_LIFETIME: SignedDuration = SignedDuration::from_hours(365 * 24);
-/// A clock that is behind must accept a new certificate too.
+/// Backdating that allows for clock skew.
 const SLACK: SignedDuration = SignedDuration::from_hours(1);
 const END: &str = "-----END CERTIFICATE-----";
 
-/// An authority cannot be used, or a certificate could not be made.
+/// An unusable CA or a failure to issue a certificate.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum IssueError {
     #[error("the CA certificate is not a PEM certificate")]
@@ -67,20 +67,21 @@ impl Signer {
         Ok(Self { certificate_pem, key_pem: key_pem.to_owned(), facts })
     }
 
-    /// The same, if a certificate that it makes names it as the issuer.
+    /// Checks that issued certificates name this CA as their issuer.
     pub(crate) fn tried(self) -> Result<Self, IssueError> {
         let subject = Subject { common_name: "trial".to_owned(), server_names: Vec::new() };
         let issued = self.issue(&subject, self.facts.not_before)?;
         if self.has_signed(&issued.certificate_pem) { Ok(self) } else { Err(IssueError::Subject) }
     }
 
-    /// A new authority with a new key. Its name is new too: some verifiers try only the first authority of a name.
+    /// Generates a CA with a new key and a unique name, since some verifiers try only the first CA
+    /// with a given name.
     pub(crate) fn generate(cluster: &str, now: Timestamp) -> Result<Self, IssueError> {
         let name = format!("vltava {cluster} {:08x}", fastrand::u32(..));
         Self::self_signed(&name, &KeyPair::generate()?, now)
     }
 
-    /// The same name and key for another lifetime: whoever trusts one of the two accepts what the other has signed.
+    /// Renews the CA with the same name and key, so that both certificates are interchangeable.
     pub(super) fn renewed(&self, now: Timestamp) -> Result<Self, IssueError> {
         Self::self_signed(&self.facts.common_name, &self.key()?, now)
     }
@@ -92,7 +93,7 @@ impl Signer {
         Self::read(&params.self_signed(key)?.pem(), &key.serialize_pem())
     }
 
-    /// Makes a key and a certificate for it, which lies within the authority's own time.
+    /// Generates a key and a certificate valid within the CA's lifetime.
     pub(crate) fn issue(&self, subject: &Subject, now: Timestamp) -> Result<Issued, IssueError> {
         if self.facts.not_after <= now {
             return Err(IssueError::Ended(self.facts.not_after));
@@ -123,7 +124,7 @@ impl Signer {
         verified.is_some()
     }
 
-    /// Whether the other one differs in no more than its time.
+    /// Returns whether `other` differs only in its validity period.
     pub(super) fn is_same_authority(&self, other: &Self) -> bool {
         self.facts.public_key == other.facts.public_key && self.facts.subject == other.facts.subject
     }
@@ -160,7 +161,7 @@ fn params(
     let since_1970 = |at: Timestamp| Duration::from_secs(at.as_second().try_into().unwrap_or(0));
     params.not_before = date_time_ymd(1970, 1, 1) + since_1970(begin);
     params.not_after = date_time_ymd(1970, 1, 1) + since_1970(end);
-    // By default it comes from the key, and a renewed authority would repeat it.
+    // The default serial derives from the key, so a renewed CA would repeat it.
     params.serial_number = Some(SerialNumber::from(fastrand::u64(1..)));
     params.use_authority_key_identifier_extension = true;
     Ok(params)

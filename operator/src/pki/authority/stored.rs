@@ -1,4 +1,5 @@
-//! The Secret that keeps an authority. No pod mounts it, and it has no owner: it stays with the volumes.
+//! The Secret that stores a CA. No pod mounts it, and it has no owner, so it is retained like the
+//! volumes.
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
@@ -40,7 +41,7 @@ impl Authority {
         Ok(secret.as_ref().and_then(Self::of_secret))
     }
 
-    /// `None` if the Secret is not as [`Self::secret`] made it.
+    /// Parses a Secret built by [`Self::secret`]. Returns `None` if it is invalid.
     pub(crate) fn of_secret(secret: &Secret) -> Option<Self> {
         let text = |key| secret_text(secret, key);
         let signer = |certificate, key| Signer::read(text(certificate)?, text(key)?).ok();
@@ -60,7 +61,6 @@ impl Authority {
         })
     }
 
-    /// The Secret.
     pub(crate) fn secret(&self, metadata: ObjectMeta) -> Secret {
         let (next, previous) = match &self.phase {
             Phase::Stable => (None, None),

@@ -16,7 +16,7 @@ fn subject() -> Subject {
     Subject { common_name: "shop/app".into(), server_names }
 }
 
-/// One step, by an operator that knows nothing but the Secret.
+/// Runs one step, with only the state stored in the Secret.
 fn step(authority: &Authority, requests: &Requests, is_verified: bool, days: i64) -> Authority {
     let progress = if is_verified { Progress::Verified } else { Progress::Waiting("x".into()) };
     let next = authority.next(requests, &progress, day(days)).unwrap();
@@ -76,7 +76,7 @@ fn each_phase_of_a_replacement_waits_for_verification_and_then_for_the_overlap()
 }
 
 #[test]
-fn a_given_authority_is_followed_and_never_renewed_by_the_operator() {
+fn provided_ca_is_tracked_and_never_renewed() {
     let given = |signer: &Signer| Requests { given: Some(signer.clone()), ..requests() };
     let theirs = Signer::generate("theirs", day(0)).unwrap();
     let first = Authority::first(&given(&theirs), day(0)).unwrap();
@@ -91,7 +91,7 @@ fn a_given_authority_is_followed_and_never_renewed_by_the_operator() {
 }
 
 #[test]
-fn what_cannot_sign_is_refused_with_the_reason() {
+fn rejects_unusable_ca_with_reason() {
     let [one, other] = ["a", "b"].map(|name| Signer::generate(name, day(0)).unwrap());
     let leaf = one.issue(&subject(), day(0)).unwrap();
     let error = |certificate, key| Signer::read(certificate, key).unwrap_err();
@@ -103,7 +103,7 @@ fn what_cannot_sign_is_refused_with_the_reason() {
 }
 
 #[test]
-fn an_authority_stays_if_the_given_one_is_taken_back_before_it_signs() {
+fn keeps_ca_if_provided_one_is_withdrawn_before_signing() {
     let own = Authority::first(&requests(), day(0)).unwrap();
     let theirs = Signer::generate("theirs", day(0)).unwrap();
     let given = Requests { given: Some(theirs.clone()), ..requests() };
@@ -116,7 +116,7 @@ fn an_authority_stays_if_the_given_one_is_taken_back_before_it_signs() {
 }
 
 #[test]
-fn an_authority_whose_name_cannot_be_repeated_is_refused() {
+fn rejects_ca_whose_name_cannot_be_reproduced() {
     let (mut params, key) =
         (rcgen::CertificateParams::default(), rcgen::KeyPair::generate().unwrap());
     params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);

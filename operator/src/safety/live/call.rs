@@ -1,4 +1,4 @@
-//! Finds the active controller and has it answer.
+//! Finds and calls the active controller.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,40 +13,40 @@ use super::witness::Origin;
 use crate::safety::contract::{QuorumAnswer, Refusal};
 use crate::safety::{Done, SafetyFailure};
 
-/// Longest wait for one broker's answer. The active controller makes sure of a majority before it answers, which
-/// takes it a heartbeat, or three seconds if there is none.
+/// Per-broker timeout. The active controller first confirms its majority, which takes one
+/// heartbeat, or three seconds without one.
 const ASK_TIMEOUT: Duration = Duration::from_secs(5);
-/// Brokers that are asked before nobody counts as having answered: as many as are likely to vote.
+/// Maximum number of brokers tried, matching the likely number of voters.
 pub(super) const MAX_TRIES: usize = 5;
 
-/// Where a broker says who votes.
 const QUORUM: &str = "/safety/quorum";
 
-/// Why one broker gave no answer.
+/// The reason a broker did not respond.
 enum NoAnswer {
-    /// No process listens there, so none leads there.
+    /// No process is listening, so it cannot be the leader.
     Absent(String),
-    /// It may be there, out of sight.
+    /// The broker is unreachable but may be running.
     Silent(String),
 }
 
-/// What one broker said.
+/// One broker's response.
 enum Said<T> {
     Answer(T),
-    /// It is not the active controller; perhaps it knows who is.
+    /// Not the active controller, with a hint if known.
     Elsewhere(Option<i32>, String),
     Refused(String),
     NoSuch(String),
 }
 
 impl LiveBrokers<'_> {
-    /// An order whose answer says no more than that it was carried out.
+    /// Sends a command whose response has no payload.
     pub(super) async fn carry_out(&self, path: &str) -> Result<Done, SafetyFailure> {
         self.call::<serde::de::IgnoredAny>(Method::POST, path).await.map(|_| Done::Done)
     }
 
-    /// What the active controller says of the metadata quorum. Until it is known how far the log is, all brokers are asked: in an older
-    /// release one with an empty volume may have founded another cluster of the same id, and the one that knows more counts.
+    /// Returns the quorum state. Queries all brokers until a log offset is recorded, since an older
+    /// broker with an empty volume may have bootstrapped a second cluster with the same ID. The
+    /// longer log wins.
     pub(super) async fn quorum(&self) -> Result<QuorumAnswer, SafetyFailure> {
         let known = self.cluster.as_ref().map(|cluster| cluster.metadata_offset);
         if known == Some(0) {
@@ -63,7 +63,7 @@ impl LiveBrokers<'_> {
         self.call(Method::GET, QUORUM).await
     }
 
-    /// Asks broker after broker until the active controller has answered.
+    /// Tries each broker until the active controller responds.
     pub(super) async fn call<T: DeserializeOwned>(
         &self,
         method: Method,
@@ -115,7 +115,7 @@ impl LiveBrokers<'_> {
         client.request(method, url).timeout(ASK_TIMEOUT)
     }
 
-    /// Asks one broker. After an error somebody else may still answer.
+    /// Calls one broker. On error, another may still respond.
     async fn one<T: DeserializeOwned>(
         &self,
         method: Method,
@@ -125,16 +125,16 @@ impl LiveBrokers<'_> {
         let sent = self.request(method, host, path).send().await;
         let answer = sent.map_err(|e| NoAnswer::of(&e))?;
         let status = answer.status();
-        // A broker of an older release does not know each path.
+        // Older brokers do not support every path.
         if status == StatusCode::NOT_FOUND && answer.content_length() == Some(0) {
             return Err(NoAnswer::Silent(status.to_string()));
         }
-        // Only the active controller answers otherwise than that another one is.
+        // Any status other than 503 comes from the active controller.
         if status != StatusCode::SERVICE_UNAVAILABLE {
             self.is_of_this_cluster(host, answer.headers()).await?;
         }
         if status.is_success() {
-            // Some orders answer with nothing.
+            // Some commands return an empty body.
             let body = answer.bytes().await.map_err(|e| NoAnswer::of(&e))?;
             let body = if body.is_empty() { b"null" } else { body.as_ref() };
             let read = serde_json::from_slice(body);
@@ -153,7 +153,7 @@ impl LiveBrokers<'_> {
         })
     }
 
-    /// Whether the node that has answered knows this cluster; an answer of any other one is none.
+    /// Rejects responses from nodes that do not belong to this cluster.
     async fn is_of_this_cluster(&self, host: &str, headers: &HeaderMap) -> Result<(), NoAnswer> {
         let Some(known) = &self.cluster else { return Ok(()) };
         let origin = match known.origin_by(headers) {
@@ -174,7 +174,7 @@ impl LiveBrokers<'_> {
         }
     }
 
-    /// What a broker of an older release says of the metadata quorum, which only its active controller does.
+    /// Fetches the quorum state from an older broker, which only the active controller serves.
     async fn quorum_of(&self, host: &str) -> Result<QuorumAnswer, NoAnswer> {
         let sent = self.request(Method::GET, host, QUORUM).send().await;
         let answer = sent.and_then(reqwest::Response::error_for_status);
@@ -184,7 +184,7 @@ impl LiveBrokers<'_> {
         serde_json::from_slice(&body).map_err(odd)
     }
 
-    /// Whether a broker says of itself that it is busy with what it has on disk.
+    /// Returns whether a broker reports log recovery.
     pub(super) async fn recovers(&self, id: i32) -> bool {
         let Some(host) = self.hosts.get(&id) else { return false };
         let url = format!("http://{host}:{}/readyz", self.admin_port);
@@ -199,7 +199,7 @@ impl LiveBrokers<'_> {
 }
 
 impl NoAnswer {
-    /// Its text is the innermost cause: what a person can act upon.
+    /// Uses the root cause, which is the actionable part.
     fn of(error: &reqwest::Error) -> Self {
         let mut cause: &dyn std::error::Error = error;
         while let Some(inner) = cause.source() {

@@ -1,5 +1,5 @@
-//! The brokers as they are: HTTP on their admin ports, and Kafka's protocol for what that has. Here is which path stands for what;
-//! [`call`] finds the active controller, and [`witness`] whether what answers is one of this cluster.
+//! The real broker client, which maps queries and commands to the admin API and the Kafka protocol.
+//! [`call`] finds the active controller, and [`witness`] checks that it belongs to this cluster.
 
 mod call;
 mod witness;
@@ -13,21 +13,21 @@ pub(crate) use self::witness::{KnownCluster, Witnesses};
 use super::{Answer, Brokers, Copies, Done, Order, Question, SafetyFailure};
 use crate::kafka::{KafkaClients, KafkaFailure};
 
-/// Where a cluster's brokers are.
+/// A client for a cluster's brokers.
 pub(crate) struct LiveBrokers<'a> {
     pub(crate) http: &'a reqwest::Client,
-    /// What `/safety/` is asked with instead, if the brokers are protected.
+    /// The client for `/safety/` on secured brokers.
     pub(crate) https: Option<reqwest::Client>,
     pub(crate) kafka: &'a KafkaClients,
     /// Bootstrap address.
     pub(crate) address: String,
-    /// Host of every broker that there is.
+    /// The host of each existing broker.
     pub(crate) hosts: BTreeMap<i32, String>,
-    /// Ids of those that are worth asking first: their pods are ready.
+    /// Brokers with ready pods, which are tried first.
     pub(crate) ready: Vec<i32>,
     pub(crate) admin_port: i32,
     pub(crate) kafka_port: i32,
-    /// What is known of the cluster; nothing of one that is just being made.
+    /// The cluster's recorded identity. `None` while it is being created.
     pub(crate) cluster: Option<KnownCluster>,
     pub(crate) witnesses: Witnesses,
 }
@@ -100,7 +100,7 @@ impl Brokers for LiveBrokers<'_> {
             }
             Order::Unregister(id) => {
                 match self.carry_out(&format!("/safety/unregister?broker={id}")).await {
-                    // It is not registered: so it should be.
+                    // Already unregistered.
                     Err(SafetyFailure::NoSuch(_)) => Ok(Done::Done),
                     result => result,
                 }

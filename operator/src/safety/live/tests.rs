@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::call::MAX_TRIES;
 use super::*;
 
-/// One port on which every broker's answers are played, by the order in which they are asked.
+/// Serves scripted responses in order, for all brokers on one port.
 async fn play(answers: Vec<(u16, Value)>) -> (i32, Arc<Mutex<Vec<String>>>) {
     let listener = tokio::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let port = i32::from(listener.local_addr().unwrap().port());
@@ -62,7 +62,7 @@ fn three<'a>(
 }
 
 #[tokio::test]
-async fn a_broker_that_does_not_know_a_path_says_nothing_of_its_release() {
+async fn unknown_path_does_not_reveal_release() {
     let listener = tokio::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let port = i32::from(listener.local_addr().unwrap().port());
     let quorum = || async { axum::Json(json!({"leader": 1, "highWatermark": 9})) };
@@ -88,7 +88,7 @@ async fn the_active_controller_is_found_and_asked() {
 }
 
 #[tokio::test]
-async fn whatever_is_no_answer_is_not_known() {
+async fn invalid_response_is_unknown() {
     for answer in [(404, json!(1)), (200, json!({"moving": 0}))] {
         let (port, _) = play(vec![answer; MAX_TRIES]).await;
         let answer = ask(port, Question::Replicas(vec![3])).await;
@@ -98,13 +98,13 @@ async fn whatever_is_no_answer_is_not_known() {
 }
 
 #[tokio::test]
-async fn brokers_are_leaderless_if_all_that_may_lead_say_so() {
+async fn leaderless_only_if_all_candidates_agree() {
     let no = || (503, json!({"message": "no controller", "controller": null}));
     let (port, asked) = play(vec![no(), no(), no()]).await;
     let answer = ask(port, Question::Quorum).await;
     assert_eq!(answer, Err(SafetyFailure::Leaderless("broker 2: no controller".to_owned())));
     assert_eq!(asked.lock().unwrap().len(), 3);
-    // One that knows of another, and one that makes no sense, may be right.
+    // A redirect or an invalid response leaves open that a leader exists.
     for other in [(503, json!({"message": "not me", "controller": 9})), (200, json!("?"))] {
         let (port, _) = play(vec![no(), other, no(), no()]).await;
         let answer = ask(port, Question::Quorum).await;
@@ -113,20 +113,20 @@ async fn brokers_are_leaderless_if_all_that_may_lead_say_so() {
 }
 
 #[tokio::test]
-async fn only_a_broker_that_says_so_recovers() {
+async fn recovery_requires_explicit_report() {
     let (port, _) =
         play(vec![(503, json!("the logs are being recovered")), (503, json!("x"))]).await;
     assert_eq!(ask(port, Question::Recovery(1)).await, Ok(Answer::Recovery(true)));
     assert_eq!(ask(port, Question::Recovery(1)).await, Ok(Answer::Recovery(false)));
 }
 
-/// Brokers of which each answers as it is asked, with the offset of its metadata; the last one is asked from then on.
+/// Serves responses with these metadata offsets, repeating the last.
 async fn play_of(cluster: Option<&'static str>, offsets: Vec<u64>) -> i32 {
     let listener = tokio::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let port = i32::from(listener.local_addr().unwrap().port());
     let offsets = Arc::new(Mutex::new(offsets.into_iter()));
     let router = Router::new().fallback(move |uri: Uri| {
-        // An older broker says it with what it says of the quorum only.
+        // Older brokers report the offset only in the quorum response.
         let is_quorum = uri.path() == "/safety/quorum";
         let is_asked = cluster.is_some() || is_quorum;
         let offset = if is_asked { offsets.lock().unwrap().next().unwrap_or(0) } else { 0 };
@@ -143,14 +143,14 @@ async fn play_of(cluster: Option<&'static str>, offsets: Vec<u64>) -> i32 {
 }
 
 #[tokio::test]
-async fn an_answer_of_a_node_that_does_not_know_the_cluster_is_none() {
+async fn ignores_response_from_foreign_node() {
     let known = || Some(KnownCluster { id: "abc".into(), metadata_offset: 500 });
     let ask = async |cluster, offsets| {
         let port = play_of(cluster, offsets).await;
         ask_of(known(), port, Question::Replicas(vec![2])).await
     };
     for cluster in [Some("abc"), None] {
-        // The first broker has begun with an empty disk, and takes itself for the active controller.
+        // The first broker started with an empty disk and considers itself the active controller.
         let answer = ask(cluster, vec![12, 500]).await;
         assert!(matches!(answer, Ok(Answer::Replicas(_))), "{answer:?}");
         let answer = ask(cluster, vec![12, 12, 12]).await;
@@ -162,7 +162,7 @@ async fn an_answer_of_a_node_that_does_not_know_the_cluster_is_none() {
 }
 
 #[tokio::test]
-async fn of_two_clusters_of_one_id_the_one_that_knows_more_counts() {
+async fn longer_log_wins_between_clusters_with_same_id() {
     for cluster in [Some("abc"), None] {
         let port = play_of(cluster, vec![12, 500, 12]).await;
         let known = KnownCluster { id: "abc".into(), metadata_offset: 0 };

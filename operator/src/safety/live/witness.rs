@@ -1,31 +1,30 @@
-//! Whether the broker that answers knows this cluster. An empty broker that took itself for the active controller would say that
-//! nothing is left anywhere.
+//! Verifies that a responding broker belongs to this cluster. An empty broker acting as controller
+//! would report that no replicas remain.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
 use reqwest::header::HeaderMap;
 
-/// With each answer: the cluster's id.
+/// Response header with the cluster ID.
 const CLUSTER_ID: &str = "vltava-cluster-id";
-/// With each answer: where the answering node's metadata log ends, as far as it is committed.
+/// Response header with the node's committed metadata offset.
 const METADATA_OFFSET: &str = "vltava-metadata-offset";
 
-/// What an answer is held against.
+/// The recorded identity that responses are checked against.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct KnownCluster {
     pub(crate) id: String,
-    /// Where its metadata log ended at least.
+    /// Lower bound on the metadata log's end offset.
     pub(crate) metadata_offset: u64,
 }
 
-/// What an answer says of where it comes from.
+/// The cluster that a response came from.
 pub(super) enum Origin {
-    /// Of this cluster.
     This,
-    /// A broker of an older release does not say it.
+    /// Not reported, as by older brokers.
     Unsaid,
-    /// Of another one, or of a node that does not know this one.
+    /// Another cluster, or a node without this cluster's metadata.
     Other(String),
 }
 
@@ -34,7 +33,7 @@ impl KnownCluster {
         format!("it answers for cluster {id}, and this is cluster {}", self.id)
     }
 
-    /// Judges by the end of a node's metadata log. What has been committed is never taken back.
+    /// Classifies a node by its committed metadata offset, which never decreases.
     pub(super) fn origin(&self, metadata_offset: u64) -> Origin {
         if metadata_offset >= self.metadata_offset {
             return Origin::This;
@@ -46,7 +45,7 @@ impl KnownCluster {
         ))
     }
 
-    /// Judges by what comes with each answer.
+    /// Classifies a response by its headers.
     pub(super) fn origin_by(&self, headers: &HeaderMap) -> Origin {
         let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
         let Some(id) = text(CLUSTER_ID) else { return Origin::Unsaid };
@@ -58,7 +57,7 @@ impl KnownCluster {
     }
 }
 
-/// Hosts of older brokers that have said in this pass where their metadata log ends.
+/// Older brokers whose metadata offset was verified in this reconcile.
 #[derive(Debug, Default)]
 pub(crate) struct Witnesses(Mutex<BTreeSet<String>>);
 

@@ -1,4 +1,4 @@
-//! Step three, pure: all child objects.
+//! Step three: builds all child objects, without I/O.
 
 mod set;
 
@@ -20,7 +20,7 @@ pub(super) fn volume(pod: &str) -> String {
     format!("{VOLUME}-{pod}")
 }
 
-/// Everything that an application is made of, in the order in which it is applied.
+/// An application's objects, in apply order.
 #[derive(Debug)]
 pub(crate) struct Children {
     pub(crate) account: ServiceAccount,
@@ -29,7 +29,7 @@ pub(crate) struct Children {
     pub(crate) query_service: Option<Service>,
     pub(crate) budget: PodDisruptionBudget,
     pub(crate) claims: Vec<PersistentVolumeClaim>,
-    /// Last: a pod must find everything else.
+    /// Applied last, since pods depend on the other objects.
     pub(crate) set: StatefulSet,
 }
 

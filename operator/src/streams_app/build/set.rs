@@ -1,4 +1,4 @@
-//! The workers.
+//! The workers' StatefulSet.
 
 use std::collections::BTreeMap;
 
@@ -17,8 +17,8 @@ use crate::workload::{
 
 /// Time to commit and to flush state.
 const GRACE_S: i64 = 30;
-/// How long a replaced worker must be ready before the next one goes. It is ready once it has restored its state, which is before its
-/// first record, and its probe takes six seconds to notice a failure.
+/// Time a worker must stay ready before the next is replaced. Readiness precedes its first record,
+/// and the probe takes six seconds to detect a failure.
 const MIN_READY_S: i32 = 10;
 
 pub(super) fn stateful_set(wanted: &Wanted) -> StatefulSet {
@@ -72,7 +72,7 @@ pub(super) fn stateful_set(wanted: &Wanted) -> StatefulSet {
         service: common,
         template: wanted.pod.added_to(pod.template()),
         claims: wanted.claims.clone().unwrap_or_else(claim),
-        // State is in changelog topics too, so its volumes may go with the application.
+        // Changelog topics back the state, so volumes can be deleted with the application.
         delete_claims: true,
     };
     let mut set = plan.object();
@@ -80,7 +80,7 @@ pub(super) fn stateful_set(wanted: &Wanted) -> StatefulSet {
     set
 }
 
-/// The kubelet reads the Secret, so no worker needs the right to.
+/// The kubelet reads the Secret, so workers need no permission for it.
 fn user_info(secret: &str) -> EnvVar {
     let key = SecretKeySelector {
         name: secret.to_owned(),

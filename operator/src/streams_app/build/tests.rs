@@ -159,7 +159,7 @@ fn only_an_app_with_a_queryable_store_listens_for_queries() {
     assert!(args(queried).ends_with(flags));
 }
 
-/// The StatefulSet after a change of an app whose two workers run.
+/// Returns the StatefulSet after changing an app with two running workers.
 fn after(before: &StreamsApp, changed: &StreamsApp) -> StatefulSetSpec {
     let set = children(before).set;
     let metadata = set.spec.clone().unwrap().template.metadata.unwrap();

@@ -20,7 +20,7 @@ fn names(cache: &TopicCache, topic: &str) -> Vec<String> {
 }
 
 #[test]
-fn the_objects_for_a_topic_are_found_as_they_come_change_and_go() {
+fn index_tracks_creates_updates_and_deletes() {
     let (cache, mut writer) = TopicCache::with_writer();
     for (name, topic) in [("lines", "lines"), ("copy", "lines"), ("words", "Words")] {
         writer.apply(&Event::Apply(object(name, topic)));
@@ -41,7 +41,7 @@ fn the_objects_for_a_topic_are_found_as_they_come_change_and_go() {
 }
 
 #[test]
-fn a_new_list_counts_when_it_is_complete() {
+fn relist_takes_effect_when_complete() {
     let (cache, mut writer) = TopicCache::with_writer();
     writer.apply(&Event::Apply(object("old", "lines")));
     writer.apply(&Event::Init);

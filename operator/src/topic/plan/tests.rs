@@ -34,7 +34,7 @@ fn describe(plan: Plan) -> String {
 }
 
 #[test]
-fn a_topic_is_created_grown_and_configured_in_turn() {
+fn creates_then_expands_then_configures_topic() {
     let spec = spec(serde_json::json!({"partitions": 3, "config": {"retention.ms": 1000}}));
     assert_eq!(say(&spec, None), "creating the topic with 3 partitions");
     assert_eq!(say(&spec, Some(&live(1, &[]))), "growing from 1 to 3 partitions");
@@ -43,7 +43,7 @@ fn a_topic_is_created_grown_and_configured_in_turn() {
 }
 
 #[test]
-fn drift_is_put_right() {
+fn corrects_drift() {
     let spec = spec(serde_json::json!({"config": {"retention.ms": 1000}}));
     let live = live(1, &[("retention.ms", "5"), ("cleanup.policy", "compact")]);
     let Plan::Change(Change::Configure(changes)) = plan(&spec, Some(&live), true) else {
@@ -57,10 +57,10 @@ fn drift_is_put_right() {
 }
 
 #[test]
-fn a_topic_that_an_object_takes_over_keeps_its_cleanup_policy() {
+fn adopted_topic_keeps_cleanup_policy() {
     let live = live(1, &[("cleanup.policy", "compact")]);
     let say = |json, is_taken| describe(plan(&spec(json), Some(&live), is_taken));
-    // Neither does it grow before.
+    // Partitions are not added before adoption either.
     let silent = || serde_json::json!({"partitions": 2});
     assert_eq!(say(silent(), false), "InvalidSpec");
     let Plan::Refused(verdict) = plan(&spec(silent()), Some(&live), false) else {
@@ -71,12 +71,12 @@ fn a_topic_that_an_object_takes_over_keeps_its_cleanup_policy() {
         let named = serde_json::json!({"config": {"cleanup.policy": policy}});
         assert_eq!(say(named, false), next);
     }
-    // Who had it in the spec and took it away means that.
+    // Removing the key from the spec is intentional.
     assert_eq!(say(serde_json::json!({}), true), "setting cleanup.policy");
 }
 
 #[test]
-fn a_topic_that_an_object_takes_over_keeps_its_records_as_long_as_before() {
+fn adopted_topic_keeps_retention() {
     let said = |config: serde_json::Value, live: &LiveTopic| {
         let spec = spec(serde_json::json!({"config": config}));
         match plan(&spec, Some(live), false) {
@@ -102,7 +102,7 @@ fn a_topic_that_an_object_takes_over_keeps_its_records_as_long_as_before() {
 }
 
 #[test]
-fn a_topic_that_was_never_taken_over_stays_when_its_object_is_deleted() {
+fn unadopted_topic_survives_object_deletion() {
     let asked = spec(serde_json::json!({"deletionPolicy": "delete"}));
     let compacted = live(1, &[("cleanup.policy", "compact")]);
     for topic in [&compacted, &live(6, &[])] {
@@ -111,7 +111,7 @@ fn a_topic_that_was_never_taken_over_stays_when_its_object_is_deleted() {
         assert!(goes_with(&asked, Some("x"), topic));
     }
     assert!(goes_with(&asked, None, &live(1, &[])), "made a moment ago");
-    // Such as settings that the brokers have refused.
+    // For example, settings that the brokers rejected.
     let config = serde_json::json!({"retention.ms": "7d"});
     let refused = spec(serde_json::json!({"deletionPolicy": "delete", "config": config}));
     assert!(!goes_with(&refused, None, &live(1, &[])));
@@ -119,20 +119,20 @@ fn a_topic_that_was_never_taken_over_stays_when_its_object_is_deleted() {
 }
 
 #[test]
-fn what_kafka_cannot_do_is_refused() {
+fn rejects_unsupported_changes() {
     let spec = spec(serde_json::json!({"partitions": 2, "replicas": 3}));
     assert_eq!(say(&spec, Some(&live(5, &[]))), "PartitionsReduced");
 }
 
 #[test]
-fn another_number_of_replicas_comes_after_all_else() {
+fn changes_replication_factor_last() {
     let json = serde_json::json!({"partitions": 2, "replicas": 3, "config": {"retention.ms": 1}});
     let grow = spec(json);
     assert_eq!(say(&grow, Some(&live(1, &[]))), "growing from 1 to 2 partitions");
     assert_eq!(say(&grow, Some(&live(2, &[]))), "setting retention.ms");
     let mut topic = live(2, &[("retention.ms", "1")]);
     assert_eq!(say(&grow, Some(&topic)), "3 replicas");
-    // They come: the partition names them already, and they are not in sync.
+    // The new replicas are assigned but not yet in sync.
     (topic.replicas, topic.most_replicas, topic.incomplete) = (3, 3, 1);
     assert_eq!(say(&grow, Some(&topic)), "3 replicas");
     topic.incomplete = 0;
@@ -144,7 +144,7 @@ fn another_number_of_replicas_comes_after_all_else() {
 }
 
 #[test]
-fn a_write_needs_more_copies_only_once_they_are_there_and_fewer_before_they_go() {
+fn raises_min_isr_after_adding_replicas_and_lowers_it_before_removing() {
     let two = spec(serde_json::json!({"replicas": 3, "config": {MIN_IN_SYNC: 2}}));
     let mut topic = live(1, &[]);
     assert_eq!(say(&two, Some(&topic)), "3 replicas");
@@ -156,7 +156,7 @@ fn a_write_needs_more_copies_only_once_they_are_there_and_fewer_before_they_go()
 }
 
 #[test]
-fn progress_is_told_until_nothing_is_left() {
+fn reports_progress_until_complete() {
     let moves = |planned, moving, left| MovesAnswer {
         planned,
         moving,
@@ -190,7 +190,7 @@ fn a_partition_without_leader_is_not_ready() {
 }
 
 #[test]
-fn a_topic_with_fewer_copies_than_new_ones_says_how_it_gets_as_many() {
+fn suggests_fix_when_replication_factor_is_below_default() {
     let said = |spec, copies| ready(&object(spec), &live(1, &[]), copies).message().to_owned();
     let silent = || serde_json::json!({"clusterRef": {"name": "demo"}});
     assert_eq!(said(silent(), 1), "matches the spec");

@@ -7,7 +7,7 @@ use super::*;
 const HASH: Hash = Hash::Sha512;
 
 #[test]
-fn what_one_broker_lacks_is_created_before_anything_is_deleted() {
+fn creates_acls_missing_on_any_broker_before_deleting() {
     let alice = Principal::user("alice");
     let acl = |topic| Acl::allow(&alice, Operation::Read, ResourceType::Topic, topic);
     let wanted = Account { acls: [acl("new")].into(), ..Account::default() };
@@ -20,7 +20,7 @@ fn what_one_broker_lacks_is_created_before_anything_is_deleted() {
     assert!(plan(&wanted, &Seen { acls: vec![wanted.acls.clone(); 2], ..seen }).is_empty());
 }
 
-/// A pass that ends after `steps` orders. Returns whether it had nothing to do.
+/// Runs a reconcile that is interrupted after `steps` changes. Returns whether it was a no-op.
 fn pass(password: &Password, brokers: &mut BTreeMap<Slot, String>, steps: usize) -> bool {
     let seen = Seen {
         credentials: brokers.keys().map(|slot| (*slot, HASH)).collect(),
@@ -39,7 +39,7 @@ fn pass(password: &Password, brokers: &mut BTreeMap<Slot, String>, steps: usize)
 }
 
 #[test]
-fn the_password_of_the_secret_works_wherever_the_operator_ends() {
+fn published_password_works_after_crash_at_any_step() {
     for seed in 0..200 {
         let mut random = fastrand::Rng::with_seed(seed);
         let mut password = Password::new("0".to_owned());
@@ -48,7 +48,7 @@ fn the_password_of_the_secret_works_wherever_the_operator_ends() {
             let at = |second| Timestamp::from_second(second).unwrap();
             password.end_overlap(at(second));
             if second < 40 && random.u8(..6) == 0 {
-                // Also back to a password that it has had.
+                // Includes reverting to an earlier password.
                 password.change_to(&random.u8(..3).to_string());
             }
             let steps = if second < 40 { random.usize(..3) } else { 9 };

@@ -1,6 +1,6 @@
-//! Makes, changes and deletes the workers' User.
+//! Creates, updates and deletes the workers' User.
 //!
-//! It is created and replaced, not applied: an apply would take over a User that somebody has made under that name.
+//! Uses create and replace, because an apply would take over an unrelated User of the same name.
 
 use crds::Reason;
 use crds::user::AuthenticationType;
@@ -18,7 +18,7 @@ use crate::user::Rights;
 use crate::verdict::{self, Verdict};
 use crate::workload::config_hash_of;
 
-/// Workers as they are, and as they are about to be applied.
+/// Current and desired state of the workers.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Step<'a> {
     pub(crate) set: Option<&'a StatefulSet>,
@@ -32,12 +32,12 @@ impl Step<'_> {
         owners.any(|owner| user.owner_references().iter().any(|other| other.uid == owner.uid))
     }
 
-    /// Whether a pod has another configuration than the next one, and may need other rights.
+    /// Returns whether a pod has an outdated configuration and may need different permissions.
     fn has_earlier_pods(&self) -> bool {
         self.pods.iter().any(|pod| config_hash_of(&pod.metadata) != template_hash(self.next))
     }
 
-    /// Whether the next template starts workers that have not run with their rights yet.
+    /// Returns whether the next template starts workers whose permissions are new.
     fn needs_ready_user(&self) -> bool {
         let is_same =
             |set| Login::of(set).is_some() && template_hash(set) == template_hash(self.next);
@@ -53,13 +53,14 @@ pub(crate) fn rights_of(user: &User) -> Rights {
     Rights::of_entries(&user.spec.acls)
 }
 
-/// Whether all brokers know that a User has these rights.
+/// Returns whether the permissions have propagated to all brokers.
 pub(crate) fn has_rights(user: &User, rights: &Rights) -> bool {
     let conditions = user.status.as_ref().map(|status| &*status.conditions).unwrap_or_default();
     verdict::is_ready(conditions, user.metadata.generation) && rights_of(user).contains(rights)
 }
 
-/// Gives the User these rights if the next template logs in, and deletes it once no pod does. `Err` says why that template must wait.
+/// Grants the permissions if the next template authenticates, and deletes the User once no pod
+/// does. `Err` is the reason the template must wait.
 pub(crate) async fn apply(
     ctx: &Context,
     found: &Found,
@@ -89,7 +90,7 @@ pub(crate) async fn apply(
             api::create(&ctx.client, User::MANAGER, &User { metadata, spec, status: None }).await?;
         return Ok(Err(unready(&user)));
     };
-    // Whoever may edit the User may limit the workers.
+    // Preserve quotas that an administrator set on the User.
     spec.quotas.clone_from(&user.spec.quotas);
     let is_changed = user.spec != spec;
     if is_changed {
@@ -111,7 +112,7 @@ fn refusal(user: &User, step: Step<'_>) -> Option<Verdict> {
     (!step.owns(user)).then(|| Verdict::stalled(Reason::Conflict, text))
 }
 
-/// Nobody has written the User, so nobody looks there: the workers' object repeats what it says.
+/// Surfaces the generated User's status on its owner, where administrators look for it.
 fn unready(user: &User) -> Verdict {
     let conditions = user.status.as_ref().map(|status| &*status.conditions).unwrap_or_default();
     let ready = conditions.iter().find(|c| c.type_ == "Ready" && c.status == "False");

@@ -1,4 +1,4 @@
-//! The one change that reaches workers whose spec cannot be applied.
+//! Enforces authentication on workers whose spec cannot be applied.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::ResourceExt as _;
@@ -10,7 +10,8 @@ use crate::api::{self, ApiFailure};
 use crate::context::Context;
 
 impl Found {
-    /// Restarts workers that take REST requests without a login, once their cluster requires one. All else in their template stays.
+    /// Restarts workers that accept unauthenticated REST requests once the cluster requires
+    /// authentication. The rest of the template is unchanged.
     pub(crate) async fn require_logins(
         &self,
         ctx: &Context,

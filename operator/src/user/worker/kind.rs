@@ -1,4 +1,4 @@
-//! The kinds of workers, and the names under which they serve.
+//! Worker kinds and their server names.
 
 use crds::user::resource::User;
 use kube::ResourceExt as _;
@@ -12,7 +12,7 @@ pub(crate) enum Kind {
     Connect,
     StreamsApp,
     SchemaRegistry,
-    /// It belongs to a Cluster.
+    /// Owned by a Cluster.
     RestProxy,
 }
 
@@ -32,7 +32,7 @@ impl Kind {
             .then_some((kind, &*owner.name))
     }
 
-    /// That of their StatefulSet.
+    /// Returns the User's name, which matches the StatefulSet's.
     pub(super) fn user_name(self, owner: &str) -> String {
         match self {
             Self::Connect => connect::names::common(owner),
@@ -42,7 +42,8 @@ impl Kind {
         }
     }
 
-    /// Every name of their Service and of their pods, and that of `kubectl port-forward`. No spec can choose one.
+    /// Returns the host names for the Service, the pods and `kubectl port-forward`. Not
+    /// configurable.
     pub(crate) fn server_names(self, owner: &str, namespace: &str) -> Vec<String> {
         let common = self.user_name(owner);
         let (service, headless) = match self {

@@ -1,6 +1,8 @@
-//! The User that workers of a protected cluster log in as. It has their name, belongs to their object, and has a certificate.
+//! The User that workers of a secured cluster authenticate as. It shares their name and owner, and
+//! uses a certificate.
 //!
-//! [`Found`] decides whether they log in, [`Login`] is what their pods get for it, and [`apply`] keeps the User.
+//! [`Found`] decides whether they authenticate, [`Login`] configures their pods, and [`apply`]
+//! reconciles the User.
 
 mod account;
 mod held_back;
@@ -20,13 +22,12 @@ use super::validate::{MTLS_LISTENER, security_of, stays_open};
 use crate::api::{self, ApiFailure};
 use crate::context::Context;
 
-/// What is there.
 #[derive(Debug, Default)]
 pub(crate) struct Found {
     /// Name of the User and of its Secret.
     name: String,
     cluster: Option<Cluster>,
-    /// The User of that name, whoever owns it.
+    /// The User with this name, regardless of owner.
     pub(crate) user: Option<User>,
 }
 
@@ -46,11 +47,11 @@ impl Found {
         Ok(Self { name, cluster, user })
     }
 
-    /// How the workers of this StatefulSet are to log in; `None` if they are to connect without. They follow the Cluster's status.
+    /// Returns the workers' login based on the Cluster's status, or `None` for no authentication.
     pub(crate) fn login(&self, set: Option<&StatefulSet>) -> Option<Login> {
         let cluster = self.cluster.as_ref()?;
         let Some(security) = security_of(cluster) else {
-            // A Cluster that was made anew has no status yet.
+            // A recreated Cluster has no status yet.
             return set.and_then(Login::of).filter(|_| !stays_open(cluster));
         };
         let listener = security.listeners.iter().find(|listener| listener.name == MTLS_LISTENER);
@@ -60,13 +61,13 @@ impl Found {
         login.or_else(|| set.and_then(Login::of))
     }
 
-    /// The StatefulSet whose default image the workers keep. Those that begin to log in restart anyway, and an earlier image may know
-    /// no TLS: they get the operator's.
+    /// Returns the StatefulSet whose default image to keep. Workers that enable authentication get
+    /// the operator's image, as they restart anyway and an older image may lack TLS.
     pub(crate) fn image_source<'a>(&self, set: Option<&'a StatefulSet>) -> Option<&'a StatefulSet> {
         set.filter(|set| self.login(Some(set)).is_none() || Login::of(set).is_some())
     }
 
-    /// A client with the operator's certificate, if some of the workers may ask for it.
+    /// Returns a client with the operator's certificate if any worker may require it.
     pub(crate) async fn https(&self, ctx: &Context) -> Result<Option<reqwest::Client>, ApiFailure> {
         match (&self.cluster, self.user.as_ref().and_then(Kind::of_user)) {
             (Some(cluster), Some(_)) => ctx.https(cluster).await,

@@ -1,4 +1,4 @@
-//! Pods that log in: what they get, and how to know them.
+//! Configures and identifies pods that authenticate.
 
 use crds::Reason;
 use crds::user::resource::User;
@@ -22,17 +22,17 @@ const FLAG: &str = "--command-config";
 const BOOTSTRAP_FLAG: &str = "--bootstrap";
 /// Readable by the pod's group.
 const SECRET_MODE: i32 = 0o440;
-/// How a binary ends that is given a flag which it does not have.
+/// Exit code for an unknown flag.
 const USAGE_EXIT_CODE: i32 = 2;
-/// How long a deleted User keeps its rights for pods that have not ended. They are given 30 s.
+/// How long a deleted User keeps its permissions for terminating pods, whose grace period is 30 s.
 const LONGEST_STOP: SignedDuration = SignedDuration::from_secs(45);
 
-/// As whom and where workers log in.
+/// Identity and address with which workers authenticate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Login {
     pub(super) user: String,
     pub(crate) bootstrap: String,
-    /// Whether the cluster still takes plain clients, and so does the workers' REST API.
+    /// Whether the cluster, and thus the workers' REST API, still accepts plaintext clients.
     pub(crate) is_optional: bool,
 }
 
@@ -41,7 +41,7 @@ impl Login {
         Self { user: user.to_owned(), bootstrap: bootstrap.to_owned(), is_optional }
     }
 
-    /// That of a StatefulSet's template.
+    /// Reads the login from a StatefulSet's template.
     pub(crate) fn of(set: &StatefulSet) -> Option<Self> {
         let template = &set.spec.as_ref()?.template;
         let user = template.metadata.as_ref()?.labels.as_ref()?.get(USER_LABEL)?;
@@ -54,7 +54,7 @@ impl Login {
         pod.labels().contains_key(USER_LABEL)
     }
 
-    /// Nothing of the Secret's content is in the template, so a new certificate restarts nothing.
+    /// The template does not depend on the Secret's content, so renewal causes no restart.
     pub(crate) fn add_to(&self, pod: &mut PodPlan<'_>) {
         let source = SecretVolumeSource {
             secret_name: Some(self.user.clone()),
@@ -73,7 +73,7 @@ impl Login {
     }
 }
 
-/// The argument by which a worker finds its login, and whether its REST API also takes plain requests.
+/// Returns the flag that selects a worker's credentials and whether its REST API accepts plaintext.
 pub(super) fn file_flag(is_optional: bool) -> String {
     let file = if is_optional { OPTIONAL_WORKER_FILE } else { WORKER_FILE };
     format!("{FLAG}={FOLDER}/{file}")
@@ -84,7 +84,7 @@ fn flag<'a>(pod: &'a PodSpec, name: &str) -> Option<&'a str> {
     args.find_map(|arg| arg.strip_prefix(name)?.strip_prefix('='))
 }
 
-/// What to say if a worker has ended because its image does not know how to log in.
+/// Reports a worker that exited because its image does not support authentication.
 pub(crate) fn too_old(pods: &[Pod]) -> Option<Verdict> {
     let statuses = pods.iter().filter_map(|pod| pod.status.as_ref()?.container_statuses.as_ref());
     let worker = statuses.flatten().filter(|status| !status.ready).find(|status| {
@@ -114,7 +114,8 @@ pub(crate) async fn is_still_needed(user: &User, ctx: &Context) -> Result<bool, 
     Ok(!pods.is_empty())
 }
 
-/// The address that people should use for the REST API of workers: `https` once the cluster requires logins and all of them have TLS.
+/// Returns the advertised REST URL. It uses `https` once the cluster requires authentication and
+/// all workers have TLS.
 pub(crate) fn public_url(url: &str, login: Option<&Login>, pods: &[Pod]) -> String {
     let is_protected =
         login.is_some_and(|login| !login.is_optional) && pods.iter().all(Login::is_used_by);

@@ -29,7 +29,7 @@ fn read<K: serde::de::DeserializeOwned>(value: &Value) -> K {
     serde_json::from_value(value.clone()).unwrap()
 }
 
-/// What there is, as it was read at the beginning of a pass.
+/// State observed at the start of a reconcile.
 struct Seen {
     set: Option<StatefulSet>,
     claims: Vec<PersistentVolumeClaim>,
@@ -49,7 +49,8 @@ impl Seen {
         }
     }
 
-    /// Applies claims of this class and size, one for each that is there. Gives what was deleted, and whether a refusal is reported.
+    /// Applies the class and size to each claim. Returns the deletions and whether an error is
+    /// reported.
     async fn apply(
         &self,
         api: &FakeApi,
@@ -74,7 +75,7 @@ impl Seen {
 }
 
 #[tokio::test]
-async fn a_claim_that_gets_its_volume_in_this_moment_stays() {
+async fn keeps_concurrently_bound_claim() {
     let (api, ctx) = FakeApi::start().await;
     let pending = claim(0, "fats", "1Gi", "Pending");
     let mut bound = claim(0, "fats", "1Gi", "Bound");
@@ -89,9 +90,9 @@ async fn a_claim_that_gets_its_volume_in_this_moment_stays() {
     assert_eq!(api.get(&path(0)).unwrap()["metadata"]["uid"], "u-0");
 }
 
-/// As an operator does that was ended before it could go on, or that has not seen yet what it did.
+/// Steps repeat after an operator crash or a stale read.
 #[tokio::test]
-async fn every_step_may_be_done_twice() {
+async fn every_step_is_idempotent() {
     let (api, ctx) = FakeApi::start().await;
     let pending = claim(0, "fats", "1Gi", "Pending");
     let seen = Seen::new(Some(set("fats", "1Gi")), std::slice::from_ref(&pending));
@@ -114,14 +115,14 @@ async fn every_step_may_be_done_twice() {
 }
 
 #[tokio::test]
-async fn one_worker_gets_another_claim_while_others_have_their_volumes() {
+async fn recreates_one_claim_while_others_are_bound() {
     let claims = [claim(0, "fast", "1Gi", "Bound"), claim(1, "fats", "1Gi", "Pending")];
     let (api, ctx) = FakeApi::start().await;
-    // An API server writes quantities its own way.
+    // The API server normalizes quantities.
     let seen = Seen::new(Some(set("fast", "1024Mi")), &claims);
     seen.put(&api);
     assert_eq!(seen.apply(&api, &ctx, "fast", "1Gi").await, (vec![path(1)], false));
-    // This one makes claims of another size, and what it runs stays.
+    // This StatefulSet has a different claim size, and its pods are kept.
     let (api, ctx) = FakeApi::start().await;
     let seen = Seen::new(Some(set("fast", "1Gi")), &claims);
     seen.put(&api);

@@ -1,4 +1,4 @@
-//! Questions over TLS, as the API server asks them, with an API server that remembers.
+//! Tests admission requests over TLS against a fake API server.
 
 use std::net::Ipv4Addr;
 
@@ -28,7 +28,7 @@ async fn server(client: &Client) -> (WebhookServer, reqwest::Client, Arc<Metrics
     (server, http, metrics)
 }
 
-/// A client that trusts the certificate's CA alone, through a connection of its own.
+/// Sends a request on a new connection, trusting only the certificate's CA.
 async fn ask(
     server: &WebhookServer,
     trusted: &Material,
@@ -59,7 +59,7 @@ async fn ask(
     stream.write_all(head.as_bytes()).await.unwrap();
     stream.write_all(body.as_bytes()).await.unwrap();
     let mut answer = String::new();
-    // The server may close without saying so in TLS.
+    // The server may close without a TLS close_notify.
     let _ = stream.read_to_string(&mut answer).await;
     let (head, body) = answer.split_once("\r\n\r\n").unwrap();
     let status = head.split(' ').nth(1).unwrap().parse().unwrap();
@@ -91,7 +91,7 @@ fn material() -> Material {
 }
 
 #[tokio::test]
-async fn whom_the_api_server_trusts_can_be_asked_also_after_a_renewal() {
+async fn serves_trusted_certificate_before_and_after_renewal() {
     let (_, ctx) = FakeApi::start().await;
     let (server, ..) = server(&ctx.client).await;
     let (first, stranger) = (material(), material());
@@ -101,7 +101,7 @@ async fn whom_the_api_server_trusts_can_be_asked_also_after_a_renewal() {
     );
     server.serving.set(first.clone()).unwrap();
     assert!(ask(&server, &stranger, &review("x", false)).await.is_err(), "another CA");
-    // No such pod: the API server is to say so itself.
+    // The API server reports the missing pod itself.
     let (status, answer) = ask(&server, &first, &review("x", false)).await.unwrap();
     assert_eq!(status, StatusCode::OK);
     assert_eq!(answer["response"], json!({"uid": "u", "allowed": true}));
@@ -115,7 +115,7 @@ async fn whom_the_api_server_trusts_can_be_asked_also_after_a_renewal() {
 }
 
 #[tokio::test]
-async fn a_broker_whose_brokers_do_not_answer_stays() {
+async fn denies_eviction_when_brokers_are_unreachable() {
     let (api, ctx) = FakeApi::start().await;
     let (server, _, metrics) = server(&ctx.client).await;
     let material = material();
@@ -125,7 +125,7 @@ async fn a_broker_whose_brokers_do_not_answer_stays() {
         answer["response"].clone()
     };
     broker(&api, true);
-    // Its Cluster is gone: nobody manages it.
+    // The pod is unmanaged because its Cluster is gone.
     assert_eq!(allowed("demo-0-0", false).await["allowed"], true);
     api.put(
         "/apis/vltava.dev/v1alpha1/namespaces/shop/clusters/demo",
@@ -148,7 +148,7 @@ async fn a_broker_whose_brokers_do_not_answer_stays() {
 }
 
 #[tokio::test]
-async fn a_port_full_of_half_sent_requests_answers_the_api_server() {
+async fn responds_when_saturated_with_partial_requests() {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     let (_, ctx) = FakeApi::start().await;
     let (server, ..) = server(&ctx.client).await;

@@ -1,10 +1,10 @@
-//! Carries out what the plan decides.
+//! Applies planned actions to the model.
 //!
-//! What the brokers are asked to do.
+//! Simulated broker commands.
 //!
-//! Replicas that move.
+//! Simulated reassignments.
 //!
-//! Volumes that go, and those that are made in their place.
+//! Simulated volume deletion and recreation.
 
 use std::collections::BTreeMap;
 
@@ -12,10 +12,9 @@ use super::super::{Action, Request};
 use super::{Claim, Pod, World};
 use crate::safety::{Copies, Done, MovesAnswer, Obstacle, Order, SafetyFailure};
 
-/// Passes that a pod needs to start.
+/// Number of reconciles that a pod takes to start.
 pub(super) const START: u8 = 2;
 
-/// What these brokers have together.
 pub(super) fn sum(ids: &[i32], of: &BTreeMap<i32, u64>) -> u64 {
     ids.iter().filter_map(|id| of.get(id)).sum()
 }
@@ -45,7 +44,7 @@ impl World {
         );
     }
 
-    /// Carries an action out; with `half`, only its first half.
+    /// Executes an action, or only its first half.
     pub(super) fn perform(&mut self, action: &Action, half: bool) -> Result<Done, SafetyFailure> {
         match action {
             Action::Intend(_) => {}
@@ -115,7 +114,7 @@ impl World {
                 let all: Vec<i32> = self.registered.iter().copied().collect();
                 return Ok(Done::Moves(self.shift(&all, &all)));
             }
-            // Not the plan's, but an eviction's, and what comes before moves.
+            // These are issued for evictions and before moves, not by the plan.
             Order::Drain(_) | Order::Limit(_) => {}
             Order::RaiseFeatures if self.refuses_features => {
                 return Err(SafetyFailure::Refused("a broker does not support it".into()));
@@ -186,7 +185,7 @@ impl World {
         let (from, out_of_reach): (Vec<i32>, Vec<i32>) =
             from.iter().partition(|id| !self.is_out_of_reach(**id));
         let from = from.as_slice();
-        // Those are on their way for ever.
+        // These moves never finish.
         let mut moving = sum(&out_of_reach, &self.load);
         if self.blocked.is_none() {
             for _ in 0..2 {
@@ -222,14 +221,14 @@ impl World {
         }
     }
 
-    /// The only volume is gone, and a person has said that everything may be lost.
+    /// Bootstraps again after the only volume is lost and a user has accepted the loss.
     pub(super) fn begin_anew(&mut self, id: i32) {
         let pod = self.pods.get_mut(&id).expect("it has a pod");
         assert!(std::mem::take(&mut pod.given_up), "that was not requested");
         self.load.insert(id, 0);
     }
 
-    /// A volume goes, and with it everything on it.
+    /// Deletes a volume and its data.
     pub(super) fn empty(&mut self, id: i32, claim_uid: &str, half: bool) {
         let others = self.down().into_iter().filter(|other| *other != id).count();
         let works = !self.down().contains(&id);
@@ -257,14 +256,14 @@ impl World {
         }
         let is_there = |id: &i32| self.pods.contains_key(id) || self.ending.contains_key(id);
         for (_, claim) in self.volumes.iter_mut().filter(|(id, _)| !is_there(id)) {
-            // Nobody misses that of a broker that has been removed: if one of its id is made, it gets an empty one.
+            // A removed broker's claim is not missed. A new broker with its ID gets an empty one.
             if claim.deleted {
                 *claim = Claim { generation: claim.generation + 1, ..Claim::default() };
             }
         }
     }
 
-    /// The operator makes claims anew.
+    /// Recreates missing claims.
     pub(super) fn make_claims(&mut self) {
         if self.no_claims {
             return;

@@ -1,5 +1,5 @@
-//! A cluster to play with: brokers, replicas, voters and StatefulSets as numbers, and an operator that may be killed
-//! anywhere. It checks, at every action, what must never happen.
+//! A model of a cluster and an operator that can crash at any point. Checks safety invariants on
+//! every action.
 
 mod actions;
 mod parts;
@@ -24,79 +24,79 @@ pub(super) struct World {
     /// Versions whose pods crash.
     pub(super) bad: BTreeSet<u32>,
     pub(super) pods: BTreeMap<i32, Pod>,
-    /// Pods that end, and passes until they have.
+    /// Terminating pods and their remaining reconciles.
     pub(super) ending: BTreeMap<i32, u8>,
     /// Replicas by broker.
     pub(super) load: BTreeMap<i32, u64>,
     pub(super) registered: BTreeSet<i32>,
-    /// Brokers whose pods are ready and that the controller has not admitted yet.
+    /// Brokers that are ready but still fenced.
     pub(super) fenced: BTreeSet<i32>,
     pub(super) voters: BTreeSet<i32>,
     pub(super) first_voters: usize,
-    /// Whether it is written down that the cluster exists.
+    /// Whether the bootstrap has been recorded.
     pub(super) founded: bool,
-    /// Voters whose disks were lost: the vote is that of a data folder that is no more.
+    /// Voters whose registered directory was lost.
     pub(super) lost: BTreeSet<i32>,
     pub(super) leader: i32,
     pub(super) volumes: BTreeMap<i32, Claim>,
-    /// Copies of the topics that the cluster makes itself, once they are there.
+    /// Replication of the existing internal topics.
     pub(super) own_topics: BTreeMap<String, Copies>,
-    /// The version of the brokers to whose level features were raised.
+    /// The broker version whose feature levels are finalized.
     pub(super) features: u32,
-    /// Whether they are to stay there.
+    /// Whether feature levels are pinned.
     pub(super) keep_features: bool,
-    /// Whether the controller refuses to raise them.
+    /// Whether the controller rejects feature upgrades.
     pub(super) refuses_features: bool,
     pub(super) delete_volumes: bool,
     pub(super) replace_lost: bool,
-    /// Brokers that have something alone.
+    /// Brokers with unreplicated data.
     pub(super) sole: BTreeSet<i32>,
     /// Replicas that are not in sync, by broker.
     pub(super) behind: BTreeMap<i32, u64>,
-    /// Replicas, by broker, of partitions that nobody leads until there is an unclean election: they are never in sync.
+    /// Per-broker replicas of partitions awaiting an unclean election, which are never in sync.
     pub(super) unelectable: BTreeMap<i32, u64>,
-    /// Whether the brokers count these among those that are behind, as older releases do.
+    /// Whether those are reported as lagging, as in older releases.
     pub(super) counts_all_as_behind: bool,
-    /// Whether somebody makes a topic while a removed broker still runs, and it gets the only replica.
+    /// Whether a new topic's only replica lands on a removed but still running broker.
     pub(super) makes_topic: bool,
-    /// How many topics have been made so.
+    /// Number of topics created that way.
     pub(super) made_topics: u64,
-    /// Whether somebody restarts all StatefulSets in the next pass.
+    /// Whether all StatefulSets are restarted externally in the next reconcile.
     pub(super) restarts_sets: bool,
-    /// Most brokers of a zone that restart together.
+    /// Maximum number of brokers in one zone that restart together.
     pub(super) together: usize,
     /// Zones by broker.
     pub(super) zones: BTreeMap<i32, &'static str>,
-    /// Pairs of brokers that some partition cannot do without.
+    /// Pairs of brokers that must not stop together.
     pub(super) pairs: Vec<[i32; 2]>,
-    /// Whether the brokers are of a release that says nothing of either.
+    /// Whether the brokers run an older release that reports neither.
     pub(super) old_release: bool,
-    /// Whether no claim can be made.
+    /// Whether creating claims fails.
     pub(super) no_claims: bool,
-    /// Whether votes can be given.
+    /// Whether adding voters fails.
     pub(super) no_votes: bool,
-    /// Brokers that work and whose pods are not ready.
+    /// Healthy brokers whose pods are not ready.
     pub(super) unready: BTreeSet<i32>,
-    /// Brokers that work and whose nodes are not heard from.
+    /// Healthy brokers whose nodes have stopped reporting.
     pub(super) unheard: BTreeSet<i32>,
-    /// Whether brokers answer at all.
+    /// Whether the brokers are unresponsive.
     pub(super) silent: bool,
-    /// Whether they answer that nobody leads.
+    /// Whether the brokers report no active controller.
     pub(super) leaderless: bool,
     /// A topic that cannot move.
     pub(super) blocked: Option<String>,
-    /// What the status says, the only memory.
+    /// The scaling status, which is the operator's only persistent state.
     pub(super) scaling: Scaling,
     pub(super) known: BTreeSet<i32>,
     /// Brokers restarted or removed, in order.
     pub(super) log: Vec<String>,
     pub(super) verdict: Option<Verdict>,
-    /// What the last pass that had nothing to do added to `Ready`.
+    /// The note that the last settled reconcile added to `Ready`.
     pub(super) shortcomings: Option<String>,
 }
 
 impl World {
-    /// A cluster of so many brokers that has come up, with three replicas on each.
+    /// Creates a running cluster with three replicas per broker.
     pub(super) fn of(brokers: i32) -> Self {
         let ids: Vec<i32> = (0..brokers).collect();
         let mut world = Self {

@@ -1,15 +1,15 @@
-//! What a cluster consists of, and where its operator ends.
+//! Model objects and operator crash points.
 
 use super::super::Request;
 
-/// Where the operator dies in a pass.
+/// The point in a reconcile at which the operator crashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kill {
-    /// It has decided and done nothing.
+    /// After planning, before acting.
     Before,
-    /// It has done one half of an action that has two.
+    /// Halfway through a two-part action.
     Within,
-    /// It has acted and not written it down.
+    /// After acting, before writing the status.
     After,
 }
 
@@ -17,33 +17,32 @@ pub(crate) enum Kill {
 #[derive(Clone, Debug)]
 pub(crate) struct Pod {
     pub(crate) version: u32,
-    /// Whether Kubernetes replaces it as soon as its StatefulSet has another template.
+    /// Whether Kubernetes replaces the pod as soon as its template changes.
     pub(crate) in_turn: bool,
-    /// Whether its StatefulSet has another template.
+    /// Whether the pod differs from its template.
     pub(crate) outdated: bool,
     /// Passes until it is ready.
     pub(crate) starting: u8,
     pub(crate) crashing: bool,
-    /// Whether it runs and says that it is busy with its log.
+    /// Whether the broker reports log recovery.
     pub(crate) recovering: bool,
-    /// Whether somebody evicts it.
+    /// Whether the pod is being evicted.
     pub(crate) evicted: bool,
-    /// Whether it has a node, and so its volume.
+    /// Whether the pod is scheduled and therefore holds its volume.
     pub(crate) holds: bool,
     /// Whether it joins the cluster if it begins with an empty volume.
     pub(crate) joins: bool,
-    /// Whether a person has said that what was on its volume may be lost.
+    /// Whether a user has accepted the loss of its data.
     pub(crate) given_up: bool,
 }
 
-/// A claim.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Claim {
-    /// How many came before it.
+    /// Number of earlier claims.
     pub(crate) generation: u32,
     pub(crate) lost: bool,
     pub(crate) deleted: bool,
-    /// Whether it is not there any more, and has not been made anew.
+    /// Whether the claim is deleted and not yet recreated.
     pub(crate) gone: bool,
     pub(crate) request: Option<Request>,
 }

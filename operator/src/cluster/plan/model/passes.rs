@@ -1,6 +1,6 @@
-//! Passes of the operator, and what happens meanwhile.
+//! Simulated reconciles and concurrent events.
 //!
-//! Somebody restarts all StatefulSets, as `kubectl rollout restart` does, at the worst moment: right after the operator has looked.
+//! Simulates `kubectl rollout restart` of all StatefulSets right after the operator has read them.
 
 use crds::Scaling;
 use k8s_openapi::jiff::Timestamp;
@@ -9,11 +9,12 @@ use super::super::{Answers, Situation, Step, next, outcome, spared};
 use super::actions::START;
 use super::{Kill, World};
 
-/// Passes in which any change must be through.
+/// Maximum number of reconciles for any change to converge.
 const MAX_PASSES: usize = 400;
 
 impl World {
-    /// A broker that has been removed works until its pod ends: it registers again, and may get new partitions.
+    /// A broker that has been removed works until its pod ends: it registers again, and may get new
+    /// partitions.
     fn run_on(&mut self) {
         self.registered.extend(self.ending.keys());
         if let Some(id) = self.ending.keys().next().filter(|_| self.makes_topic) {
@@ -24,7 +25,7 @@ impl World {
         }
     }
 
-    /// One pass of the operator, and one moment of everything else. Says whether nothing is left to do.
+    /// Runs one reconcile and one tick of the environment. Returns whether the cluster has settled.
     pub(crate) fn pass(&mut self, kill: Option<Kill>) -> bool {
         let is_done = self.reconcile(kill);
         self.run_on();
@@ -88,7 +89,7 @@ impl World {
         false
     }
 
-    /// A replacement is over when its broker has everything that it had.
+    /// Checks that a replacement ends only after the broker has caught up.
     fn check_filled(&self, next: &Scaling) {
         let over = self.scaling.replacing.as_ref().filter(|_| next.replacing.is_none());
         let Some(id) = over.map(|replacing| replacing.id).filter(|id| self.wanted().contains(id))
@@ -107,7 +108,7 @@ impl World {
         self.known = situation.wanted.iter().copied().chain(there).collect();
     }
 
-    /// Passes until nothing is left to do; how many that took.
+    /// Reconciles until settled and returns the number of passes.
     pub(crate) fn run_passes(&mut self) -> usize {
         self.run_passes_with(|_| None)
     }

@@ -1,8 +1,8 @@
-//! What the operator sees.
+//! The operator's view of the model.
 //!
-//! What the brokers answer.
+//! Simulated broker responses.
 //!
-//! What the cluster can do without.
+//! The model's fault tolerance checks.
 
 use super::super::{OwnTopic, Seen, Situation, Volume};
 use super::actions::sum;
@@ -71,14 +71,14 @@ impl World {
         }
     }
 
-    /// Whether the StatefulSet of a broker names another voter to it, as `identity` has it.
+    /// Mirrors `identity`: whether a broker's StatefulSet lists another voter.
     pub(super) fn names_others_to(&self, id: i32) -> bool {
         let others = self.voters.iter().filter(|voter| **voter != 0).count();
         let changes = others + usize::from(!self.voters.contains(&0));
         id != 0 || self.first_voters > 1 || (others > 0 && changes >= 2)
     }
 
-    /// Whether a claim that is gone is not made anew yet, as `joining` has it.
+    /// Mirrors `joining`: whether a missing claim must not be recreated yet.
     pub(super) fn is_withheld(&self, id: i32) -> bool {
         let gone = self.volumes.get(&id).is_some_and(|claim| claim.gone);
         let unseen = self.scaling.replacing.as_ref().is_none_or(|replacing| replacing.id != id);
@@ -124,7 +124,7 @@ impl World {
         let unelectable = sum(ids, &self.unelectable);
         ReplicasAnswer {
             replicas: left,
-            // They are on their way until there is an election.
+            // These stay in progress until an election.
             moving: unelectable,
             bytes_left: left * 1024,
             behind: (!self.old_release).then(|| {
@@ -151,7 +151,7 @@ impl World {
     }
 
     fn quorum(&self) -> QuorumAnswer {
-        // What is no more is listed for some minutes, and first.
+        // Former directories are listed first, for a few minutes.
         let gone = |(id, claim): (&i32, &Claim)| {
             let former = |generation| QuorumMember {
                 id: *id,
@@ -189,19 +189,19 @@ impl World {
         self.pods.iter().filter(down).map(|(id, _)| *id).collect()
     }
 
-    /// Whether the quorum lives on without these, as a strict judge sees it who knows no exception.
+    /// Returns whether a strict majority of voters remains without `ids`.
     pub(super) fn majority_without(&self, ids: &[i32]) -> bool {
         let votes = |id: &&i32| !ids.contains(id) && !self.lost.contains(id);
         let rest = self.voters.iter().filter(votes).count();
         rest * 2 > self.voters.len()
     }
 
-    /// What stands in the way of stopping these together.
+    /// Returns the obstacles to stopping these brokers together.
     pub(super) fn obstacles(&self, ids: &[i32]) -> Vec<Obstacle> {
         let others_work = self.down().iter().all(|id| ids.contains(id))
             && self.behind.iter().all(|(id, left)| *left == 0 || ids.contains(id));
         let has_pair = self.pairs.iter().any(|pair| pair.iter().all(|id| ids.contains(id)));
-        // Others wait for records that only a broker has which is gone.
+        // Replication is blocked if the only copy is on a removed broker.
         let can_copy = !self.sole.iter().any(|id| self.is_out_of_reach(*id));
         let kinds = [
             ("partition", others_work && !has_pair && can_copy),
@@ -215,7 +215,7 @@ impl World {
         kinds.into_iter().filter(|(_, is_fine)| !is_fine).map(obstacle).collect()
     }
 
-    /// Whether nobody else who works has everything that a broker has.
+    /// Returns whether a broker has data that no other healthy broker has.
     pub(super) fn has_alone(&self, id: i32) -> bool {
         let others = || self.pods.keys().filter(|other| **other != id);
         let has_all = |other: &i32| {
@@ -230,14 +230,14 @@ impl World {
         !claim.lost && (!claim.deleted || pod.holds)
     }
 
-    /// Whether the cluster gets over the loss of a broker's disk: others have everything, and enough votes.
+    /// Returns whether the data and quorum survive the loss of a broker's disk.
     pub(crate) fn can_lose(&self, id: i32) -> bool {
         let is_gone = |other: &i32| *other == id || !self.has_volume(*other);
         let gone: Vec<i32> = self.pods.keys().copied().filter(is_gone).collect();
         !self.has_alone(id) && self.majority_without(&gone)
     }
 
-    /// Whether what a broker has alone cannot be copied, as the broker is gone.
+    /// Returns whether a broker is gone, so that its unreplicated data cannot be copied.
     pub(super) fn is_out_of_reach(&self, id: i32) -> bool {
         self.sole.contains(&id) && !self.pods.contains_key(&id)
     }

@@ -1,4 +1,4 @@
-//! Brokers that get something between the moment when they are unregistered and the end of their pods.
+//! Brokers that receive replicas between unregistration and pod termination.
 
 use crds::Reason;
 
@@ -8,7 +8,7 @@ use super::replace::{some, until};
 use crate::verdict::Verdict;
 
 #[test]
-fn what_a_removed_broker_gets_while_it_stops_moves_off_it_too() {
+fn drains_replicas_received_during_termination() {
     for kill in std::iter::once(None).chain(KILLS.map(Some)) {
         let mut world = World::of(2);
         (world.replicas, world.makes_topic) = (1, true);
@@ -19,7 +19,7 @@ fn what_a_removed_broker_gets_while_it_stops_moves_off_it_too() {
     }
 }
 
-/// No other broker may restart before it has what only the removed one has.
+/// No other broker may restart until the removed broker's data is replicated.
 #[test]
 fn a_removed_broker_is_called_back_while_a_roll_waits_for_it() {
     let mut world = World::of(4);
@@ -33,7 +33,7 @@ fn a_removed_broker_is_called_back_while_a_roll_waits_for_it() {
 }
 
 #[test]
-fn all_claims_are_named_without_which_removed_brokers_cannot_be_called_back() {
+fn reports_all_missing_claims_of_recalled_brokers() {
     let mut world = World::of(5);
     world.replicas = 3;
     until(&mut world, |world| world.ids().len() == 3);
@@ -47,7 +47,7 @@ fn all_claims_are_named_without_which_removed_brokers_cannot_be_called_back() {
     for claim in ["data-demo-3 is gone", "data-demo-4 is gone"] {
         assert!(verdict.message().contains(claim), "{verdict:?}");
     }
-    // A person deletes the topics.
+    // An administrator deletes the topics.
     world.sole.clear();
     world.load.extend([(3, 0), (4, 0)]);
     world.run_passes();

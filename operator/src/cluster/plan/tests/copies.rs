@@ -1,4 +1,4 @@
-//! Copies of the topics that the cluster makes itself.
+//! Replication of internal topics.
 
 use crds::Reason;
 
@@ -9,7 +9,7 @@ use crate::verdict::Verdict;
 const OFFSETS: &str = "__consumer_offsets";
 const TRANSACTIONS: &str = "__transaction_state";
 
-/// A cluster of so many brokers, and on all of them these topics.
+/// Creates a cluster with these topics replicated on every broker.
 fn with(brokers: i32, topics: &[&str]) -> World {
     let mut world = World::of(brokers);
     let copies = brokers.unsigned_abs() as usize;
@@ -18,7 +18,7 @@ fn with(brokers: i32, topics: &[&str]) -> World {
     world
 }
 
-/// What a removal that does not end says.
+/// Returns the message of a stalled removal.
 fn stalled(mut world: World) -> (World, String) {
     for _ in 0..20 {
         world.pass(None);
@@ -29,7 +29,7 @@ fn stalled(mut world: World) -> (World, String) {
 }
 
 #[test]
-fn they_get_their_copies_before_anything_restarts() {
+fn raises_replication_before_restarts() {
     for (topics, log) in [
         (&[OFFSETS][..], &["__consumer_offsets: 3", "restart 0"][..]),
         (&[TRANSACTIONS], &["__transaction_state: 3", "restart 0"]),
@@ -46,7 +46,7 @@ fn they_get_their_copies_before_anything_restarts() {
 }
 
 #[test]
-fn one_that_cannot_get_more_keeps_back_neither_the_other_nor_a_restart() {
+fn replication_failure_blocks_neither_other_topic_nor_restart() {
     let mut world = with(1, &[OFFSETS, TRANSACTIONS]);
     world.blocked = Some(OFFSETS.to_owned());
     (world.replicas, world.version) = (3, 2);
@@ -55,7 +55,7 @@ fn one_that_cannot_get_more_keeps_back_neither_the_other_nor_a_restart() {
 }
 
 #[test]
-fn a_ready_cluster_names_one_that_cannot_get_more_until_it_has_them() {
+fn ready_cluster_reports_under_replicated_topic() {
     let mut world = with(1, &[OFFSETS]);
     (world.replicas, world.blocked) = (3, Some(OFFSETS.to_owned()));
     world.run_passes();
@@ -67,7 +67,7 @@ fn a_ready_cluster_names_one_that_cannot_get_more_until_it_has_them() {
 }
 
 #[test]
-fn they_have_no_more_copies_than_brokers_that_stay() {
+fn caps_replication_at_remaining_brokers() {
     for (topics, log) in [
         (&[OFFSETS][..], &["__consumer_offsets: 2", "remove 2"][..]),
         (&[TRANSACTIONS], &["__transaction_state: 2", "remove 2"]),
@@ -85,7 +85,7 @@ fn they_have_no_more_copies_than_brokers_that_stay() {
 }
 
 #[test]
-fn one_that_must_keep_its_copies_says_so_once_the_other_has_gone() {
+fn reports_unshrinkable_topic_after_other_has_moved() {
     for (topic, other) in [(OFFSETS, TRANSACTIONS), (TRANSACTIONS, OFFSETS)] {
         let mut world = with(3, &[topic, other]);
         (world.replicas, world.blocked) = (1, Some(topic.to_owned()));

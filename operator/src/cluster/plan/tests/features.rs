@@ -1,15 +1,15 @@
-//! Levels of features after an upgrade.
+//! Feature levels after an upgrade.
 
 use super::super::model::World;
 use super::KILLS;
 
-/// A cluster of so many brokers, whose spec asks for a newer version.
+/// Creates a cluster whose spec requests a newer version.
 fn upgraded(brokers: i32) -> World {
     World { version: 2, ..World::of(brokers) }
 }
 
 #[test]
-fn they_are_raised_once_all_brokers_run_the_new_version() {
+fn raises_levels_after_all_brokers_upgrade() {
     for brokers in [1, 3] {
         let world = upgraded(brokers);
         let passes = world.clone().run_passes();
@@ -24,7 +24,7 @@ fn they_are_raised_once_all_brokers_run_the_new_version() {
 }
 
 #[test]
-fn they_stay_as_long_as_a_person_wants_them_to() {
+fn keeps_levels_while_pinned() {
     let mut world = upgraded(3);
     world.keep_features = true;
     world.run_passes();
@@ -35,7 +35,7 @@ fn they_stay_as_long_as_a_person_wants_them_to() {
 }
 
 #[test]
-fn a_refusal_keeps_back_nothing_and_is_no_end() {
+fn rejection_is_retried_without_blocking() {
     let mut world = upgraded(3);
     world.refuses_features = true;
     world.run_passes();
@@ -46,7 +46,7 @@ fn a_refusal_keeps_back_nothing_and_is_no_end() {
 }
 
 #[test]
-fn brokers_that_do_not_know_of_them_are_ready_without() {
+fn brokers_without_feature_support_become_ready() {
     let mut world = upgraded(3);
     world.old_release = true;
     world.run_passes();
@@ -54,7 +54,7 @@ fn brokers_that_do_not_know_of_them_are_ready_without() {
 }
 
 #[test]
-fn they_wait_for_a_broker_that_is_not_registered() {
+fn waits_for_unregistered_broker() {
     let mut world = upgraded(3);
     world.fenced.insert(1);
     world.run_passes();

@@ -1,4 +1,4 @@
-//! Volumes that are replaced.
+//! Volume replacement.
 
 use crds::{Reason, Scaling};
 
@@ -7,7 +7,7 @@ use super::super::{Request, voter_count};
 use super::KILLS;
 use crate::verdict::Verdict;
 
-/// Asks for another volume.
+/// Requests a volume replacement.
 pub(super) fn asked(brokers: i32, id: i32) -> World {
     let mut world = World::of(brokers);
     world.volumes.get_mut(&id).unwrap().request = Some(Request::Safely);
@@ -23,7 +23,7 @@ fn lost(brokers: i32, id: i32) -> World {
     world
 }
 
-/// Passes until something is so.
+/// Reconciles until the predicate holds.
 pub(super) fn until(world: &mut World, is_so: impl Fn(&World) -> bool) {
     for _ in 0..100 {
         if is_so(world) {
@@ -34,7 +34,7 @@ pub(super) fn until(world: &mut World, is_so: impl Fn(&World) -> bool) {
     panic!("it never is: {:?} {world:?}", world.verdict);
 }
 
-/// Some passes; what is said last.
+/// Reconciles a few times and returns the last verdict.
 pub(super) fn some(world: &mut World) -> Verdict {
     for _ in 0..20 {
         world.pass(None);
@@ -51,7 +51,7 @@ fn check(world: &World, brokers: usize, id: i32, what: &str) {
     assert_eq!(world.scaling, Scaling::default(), "{what}");
     let mut log = world.log.clone();
     log.dedup();
-    // The first of two brokers began the cluster alone, and would begin another one.
+    // The first of two brokers was the sole initial voter, and would bootstrap again.
     let learns = (brokers == 2 && id == 0).then(|| format!("restart {id}"));
     let expected: Vec<String> = learns.into_iter().chain([format!("empty {id}")]).collect();
     assert_eq!(log, expected, "{what}");
@@ -59,7 +59,7 @@ fn check(world: &World, brokers: usize, id: i32, what: &str) {
 
 #[test]
 fn a_volume_is_replaced_and_filled_wherever_the_operator_is_killed() {
-    // The active controller and its only voter among them.
+    // These include the active controller and a sole voter.
     let worlds = [(2, 0), (2, 1), (3, 0), (3, 2), (5, 0), (5, 4)];
     for (brokers, id) in worlds {
         for begin in [asked, lost] {
@@ -87,7 +87,7 @@ fn a_volume_is_replaced_and_filled_wherever_the_operator_is_killed() {
 }
 
 #[test]
-fn a_lost_volume_waits_for_a_person_unless_the_spec_says_otherwise() {
+fn lost_volume_requires_user_action_by_default() {
     let mut world = lost(3, 1);
     world.replace_lost = false;
     let verdict = some(&mut world);
@@ -104,10 +104,10 @@ fn a_lost_volume_waits_for_a_person_unless_the_spec_says_otherwise() {
 }
 
 #[test]
-fn the_only_copy_is_never_given_up_but_by_force() {
+fn deletes_only_copy_only_with_force() {
     for mut world in [asked(3, 1), lost(3, 1)] {
         world.sole.insert(1);
-        // While another broker may bring what is missing, it is waited for.
+        // Wait while another broker may still have the missing data.
         let other = world.clone().pods.remove(&2).unwrap();
         world.pods.get_mut(&2).unwrap().recovering = true;
         let verdict = some(&mut world);
@@ -124,7 +124,7 @@ fn the_only_copy_is_never_given_up_but_by_force() {
 }
 
 #[test]
-fn what_is_lost_by_force_is_said_and_not_waited_for() {
+fn forced_data_loss_is_reported_and_not_awaited() {
     let mut world = asked(3, 1);
     world.sole.insert(1);
     world.volumes.get_mut(&1).unwrap().request = Some(Request::Anyway);
@@ -138,7 +138,7 @@ fn what_is_lost_by_force_is_said_and_not_waited_for() {
     assert!(verdict.message().starts_with(text), "{verdict:?}");
     world.run_passes();
 
-    // Brokers of an older release do not tell it from what is still being copied.
+    // Older brokers do not distinguish lost replicas from lagging ones.
     older.counts_all_as_behind = true;
     let verdict = some(&mut older);
     assert!(verdict.message().contains("1 of 3 replicas are not in sync yet; if this persists,"));
@@ -147,7 +147,7 @@ fn what_is_lost_by_force_is_said_and_not_waited_for() {
 }
 
 #[test]
-fn no_answer_is_a_no() {
+fn missing_response_counts_as_unsafe() {
     for mut world in [asked(3, 1), lost(3, 1)] {
         for begun in [false, true] {
             if begun {
@@ -168,7 +168,7 @@ fn no_answer_is_a_no() {
 }
 
 #[test]
-fn a_broker_that_works_keeps_its_volume_while_another_is_away() {
+fn healthy_broker_keeps_volume_while_another_is_down() {
     let mut world = asked(3, 1);
     world.pods.get_mut(&2).unwrap().evicted = true;
     let verdict = some(&mut world);
@@ -183,7 +183,7 @@ fn a_broker_that_works_keeps_its_volume_while_another_is_away() {
 }
 
 #[test]
-fn one_volume_after_the_other() {
+fn replaces_one_volume_at_a_time() {
     let mut world = asked(5, 1);
     world.volumes.get_mut(&3).unwrap().request = Some(Request::Safely);
     world.run_passes();
@@ -191,7 +191,7 @@ fn one_volume_after_the_other() {
 }
 
 #[test]
-fn it_says_how_far_it_is_and_is_not_ready_before() {
+fn reports_progress_and_stays_unready_until_done() {
     let mut world = asked(3, 2);
     let mut said = Vec::new();
     for _ in 0..100 {
@@ -222,14 +222,14 @@ fn with_spare_brokers_another_one_takes_the_vote_over() {
     world.first_voters = 3;
     world.volumes.get_mut(&1).unwrap().request = Some(Request::Safely);
     until(&mut world, |world| world.volumes[&1].generation == 1);
-    // One more voter is given its vote only while there are too few without the one that goes.
+    // A voter is added only if there would be too few without the departing one.
     assert_eq!(world.voters.iter().copied().collect::<Vec<_>>(), [0, 2, 3]);
     world.run_passes();
     assert_eq!(world.voters.iter().copied().collect::<Vec<_>>(), [0, 2, 3]);
 }
 
 #[test]
-fn a_change_of_mind_before_anything_is_deleted_keeps_the_volume() {
+fn cancelling_before_deletion_keeps_volume() {
     let mut world = asked(3, 1);
     until(&mut world, |world| !world.voters.contains(&1));
     world.volumes.get_mut(&1).unwrap().request = None;
@@ -239,7 +239,7 @@ fn a_change_of_mind_before_anything_is_deleted_keeps_the_volume() {
 }
 
 #[test]
-fn a_broker_that_goes_needs_no_new_volume() {
+fn departing_broker_needs_no_new_volume() {
     let mut world = asked(4, 1);
     world.pass(None);
     (world.replicas, world.remove) = (3, vec![1]);
@@ -248,7 +248,7 @@ fn a_broker_that_goes_needs_no_new_volume() {
 }
 
 #[test]
-fn a_new_volume_that_is_lost_in_its_turn_is_replaced_too() {
+fn replaces_lost_replacement_volume() {
     let mut world = lost(3, 1);
     until(&mut world, |world| world.volumes[&1].generation == 1);
     world.volumes.get_mut(&1).unwrap().lost = true;
@@ -279,7 +279,7 @@ fn the_only_broker_is_emptied_only_by_force() {
 }
 
 #[test]
-fn it_is_not_forgotten_over_a_scaling() {
+fn replacement_survives_scaling() {
     let mut grown = asked(3, 1);
     until(&mut grown, |world| world.volumes[&1].generation == 1);
     grown.replicas = 4;
@@ -292,11 +292,11 @@ fn it_is_not_forgotten_over_a_scaling() {
     (back.replicas, back.remove) = (4, Vec::new());
     let mut shrunk = asked(5, 1);
     until(&mut shrunk, |world| world.volumes[&1].generation == 1);
-    // One that does not work goes before anything else is done.
+    // A failed broker is removed first.
     shrunk.pods.get_mut(&4).unwrap().crashing = true;
     shrunk.replicas = 4;
     for mut world in [grown, back, shrunk] {
-        // More than anything else needs; the model sees to it that nothing is ready before.
+        // Longer than any other step. The model checks that Ready is not reported early.
         world.behind.insert(1, 60);
         assert!(world.run_passes() > 60);
         assert_eq!(world.ids().len(), 4);
@@ -304,10 +304,10 @@ fn it_is_not_forgotten_over_a_scaling() {
 }
 
 #[test]
-fn the_others_are_asked_again_before_a_deleted_claim_goes_with_its_pod() {
+fn rechecks_safety_before_deleting_pod_of_terminating_claim() {
     let mut world = asked(3, 1);
     until(&mut world, |world| !world.voters.contains(&1));
-    // The operator ends between the deletion of the claim and that of the pod.
+    // The operator crashes between deleting the claim and the pod.
     world.pass(Some(Kill::Within));
     assert!(world.volumes[&1].deleted && world.pods[&1].holds, "{:?}", world.verdict);
     // Before it is back, broker 1 becomes the only one in sync, and broker 2 goes down.
@@ -323,7 +323,7 @@ fn the_others_are_asked_again_before_a_deleted_claim_goes_with_its_pod() {
 }
 
 #[test]
-fn no_restart_finishes_a_volume_that_somebody_deleted() {
+fn restart_never_finalizes_manually_deleted_claim() {
     for brokers in [1, 3] {
         for crashing in [false, true] {
             let mut world = World::of(brokers);
@@ -340,7 +340,7 @@ fn no_restart_finishes_a_volume_that_somebody_deleted() {
 }
 
 #[test]
-fn a_deleted_volume_is_replaced_when_a_person_says_so() {
+fn replaces_deleted_volume_on_request() {
     let mut world = World::of(3);
     world.volumes.get_mut(&1).unwrap().deleted = true;
     world.version = 2;
@@ -353,7 +353,7 @@ fn a_deleted_volume_is_replaced_when_a_person_says_so() {
 }
 
 #[test]
-fn a_broker_learns_to_join_before_its_volume_goes() {
+fn configures_join_before_deleting_volume() {
     for begin in [asked, lost] {
         let mut world = begin(3, 1);
         // Its StatefulSet is from an older release of the operator.
@@ -366,12 +366,12 @@ fn a_broker_learns_to_join_before_its_volume_goes() {
 }
 
 #[test]
-fn a_volume_deleted_by_hand_never_founds_another_cluster() {
+fn manually_deleted_volume_never_causes_second_bootstrap() {
     let gone = |world: &mut World, id: i32| {
         world.volumes.get_mut(&id).unwrap().deleted = true;
         world.pods.get_mut(&id).unwrap().holds = false;
     };
-    // One that began the cluster alone, and whose StatefulSet still says so.
+    // A sole initial voter whose StatefulSet still lists only itself.
     let mut grown = World::of(1);
     grown.replicas = 3;
     grown.run_passes();
@@ -396,13 +396,13 @@ fn a_volume_deleted_by_hand_never_founds_another_cluster() {
 }
 
 #[test]
-fn a_broker_that_looks_in_vain_for_its_cluster_says_what_to_do() {
+fn reports_remedy_when_broker_cannot_find_cluster() {
     let mut world = World::of(1);
-    // It runs, and has for longer than its log could take.
+    // The broker has been running longer than log recovery should take.
     world.unready.insert(0);
     let verdict = some(&mut world);
     assert_eq!(verdict.reason(), Reason::PodsNotReady);
-    // A folder from which a broker has looked for its cluster is no place to found one.
+    // A directory that was used to join cannot be used to bootstrap.
     let command = "kubectl annotate --overwrite pvc data-demo-0 vltava.dev/replace-volume=force";
     assert!(verdict.message().ends_with(command), "{verdict:?}");
     let mut one_of_three = World::of(3);
@@ -418,7 +418,7 @@ pub(super) fn delete(world: &mut World, id: i32) {
 }
 
 #[test]
-fn what_a_deleted_volume_had_alone_may_be_put_back() {
+fn deleted_volume_with_only_copy_can_be_restored() {
     let mut world = World::of(3);
     world.sole.insert(1);
     delete(&mut world, 1);
@@ -443,7 +443,7 @@ fn put_back(world: &mut World, id: i32) {
 }
 
 #[test]
-fn a_volume_that_is_put_back_while_it_is_replaced_is_taken_up() {
+fn adopts_volume_restored_during_replacement() {
     let mut world = World::of(3);
     delete(&mut world, 1);
     until(&mut world, |world| world.scaling.replacing.is_some());
@@ -467,7 +467,7 @@ fn several_deleted_volumes_are_filled_one_after_the_other() {
     }
 }
 
-/// Neither can bring what the other one had.
+/// Neither broker can supply the other's data.
 #[test]
 fn two_volumes_that_are_gone_do_not_wait_for_each_other() {
     let mut deleted = World::of(5);
@@ -489,7 +489,7 @@ fn two_volumes_that_are_gone_do_not_wait_for_each_other() {
 }
 
 #[test]
-fn one_volume_that_is_replaced_makes_no_other_anew_that_was_deleted() {
+fn replacement_does_not_recreate_other_deleted_volume() {
     let mut world = World::of(5);
     world.sole.insert(3);
     delete(&mut world, 1);
@@ -501,7 +501,7 @@ fn one_volume_that_is_replaced_makes_no_other_anew_that_was_deleted() {
 }
 
 #[test]
-fn a_volume_that_waits_for_a_person_keeps_back_no_other() {
+fn volume_awaiting_user_does_not_block_others() {
     let mut world = World::of(5);
     world.sole.insert(1);
     for id in [1, 3] {
@@ -514,9 +514,9 @@ fn a_volume_that_waits_for_a_person_keeps_back_no_other() {
 }
 
 #[test]
-fn where_most_volumes_are_gone_it_says_what_to_do() {
+fn reports_remedy_when_most_volumes_are_lost() {
     let mut most = World::of(3);
-    // The only one that is left finds nobody, and has tried for long.
+    // The only remaining broker has long failed to find its peers.
     (most.unready, most.leaderless) = ([2].into(), true);
     // Without any volume no pod runs.
     let mut all = World::of(3);

@@ -1,9 +1,9 @@
-//! Rolls of several brokers of a zone together.
+//! Batched rolling updates within a zone.
 
 use super::super::model::{Kill, World};
 use super::KILLS;
 
-/// Brokers in turn in three zones, that get another spec, with five voters.
+/// Creates outdated brokers spread round-robin over three zones, with five voters.
 fn zoned(brokers: i32, together: usize) -> World {
     let mut world = World::of(brokers);
     world.zones = (0..brokers).map(|id| (id, ["a", "b", "c"][id as usize % 3])).collect();
@@ -22,7 +22,7 @@ fn one_goes_first_then_zone_by_zone_and_the_controller_last() {
 }
 
 #[test]
-fn no_more_go_together_than_the_spec_lets() {
+fn batch_respects_max_unavailable() {
     let mut world = zoned(9, 2);
     world.run_passes();
     let order =
@@ -31,7 +31,7 @@ fn no_more_go_together_than_the_spec_lets() {
 }
 
 #[test]
-fn it_says_which_pods_go_together() {
+fn reports_pods_in_batch() {
     let mut world = zoned(9, 5);
     let mut said = Vec::new();
     for _ in 0..60 {
@@ -45,11 +45,11 @@ fn it_says_which_pods_go_together() {
 }
 
 #[test]
-fn an_operator_killed_at_any_step_of_it_goes_on_from_there() {
+fn batched_roll_resumes_after_operator_crash_at_any_step() {
     let passes = zoned(9, 3).run_passes();
     for kill in KILLS {
         for at in 0..=passes {
-            // At a pass, at every second pass, and at every pass but each fifth.
+            // Crash once, on every second pass, or on all but every fifth.
             let when: [fn(usize, usize) -> bool; 3] = [
                 |pass, at| pass == at,
                 |pass, at| pass % 2 == at % 2,
@@ -67,7 +67,7 @@ fn an_operator_killed_at_any_step_of_it_goes_on_from_there() {
 }
 
 #[test]
-fn one_at_a_time_unless_asked_and_without_zones() {
+fn restarts_singly_by_default_or_without_zones() {
     let mut without = zoned(9, 9);
     without.zones.clear();
     for mut world in [zoned(9, 1), without] {
@@ -78,9 +78,9 @@ fn one_at_a_time_unless_asked_and_without_zones() {
 }
 
 #[test]
-fn a_set_that_may_not_stop_becomes_a_smaller_one() {
+fn shrinks_unsafe_batch() {
     let mut world = zoned(9, 9);
-    // Some partition has replicas on 2 and 8, against the zones.
+    // A partition has replicas on 2 and 8, which share a zone.
     world.pairs = vec![[2, 8]];
     world.run_passes();
     assert_eq!(
@@ -93,7 +93,7 @@ fn a_set_that_may_not_stop_becomes_a_smaller_one() {
 fn never_more_voters_than_the_quorum_can_spare() {
     let mut world = zoned(9, 9);
     world.leader = 4;
-    // Of five voters three are in one zone, beside two that do not vote.
+    // One zone has three of the five voters, plus two observers.
     world.zones = (0..9).map(|id| (id, if (3..7).contains(&id) { "b" } else { "a" })).collect();
     world.run_passes();
     let sets: Vec<Vec<i32>> = (world.log.iter())
@@ -106,7 +106,7 @@ fn never_more_voters_than_the_quorum_can_spare() {
 }
 
 #[test]
-fn no_answer_is_a_no_for_sets_too() {
+fn missing_response_counts_as_unsafe_for_batches() {
     let mut world = zoned(9, 3);
     for _ in 0..2 {
         world.pass(None);

@@ -1,4 +1,4 @@
-//! Several things at once, at random: whatever they are, the cluster comes to what its spec asks for.
+//! The cluster converges to its spec under random concurrent events.
 
 use crds::Scaling;
 use fastrand::Rng;
@@ -9,32 +9,32 @@ use super::KILLS;
 
 const SEEDS: u64 = 300;
 
-/// What happens to a cluster. A number stands for one of the brokers that there are.
+/// A random event. Indexes select an existing broker.
 #[derive(Clone, Copy, Debug)]
 enum Event {
-    /// The spec of the pods changes; whether they crash with it.
+    /// The pod spec changes. The flag makes the pods crash.
     Change(bool),
-    /// The spec asks for so many brokers.
+    /// The replica count changes.
     Scale(i32),
     /// The spec asks for another broker instead of this one.
     Exchange(usize),
-    /// A person asks for another volume.
+    /// A user requests a volume replacement.
     Replace(usize),
     /// A volume does not exist any more.
     Lose(usize),
-    /// Somebody deletes a claim, and maybe its pod, without which it stays.
+    /// A claim is deleted, optionally with the pod that holds it.
     Delete(usize, bool),
     Crash(usize),
-    /// A broker that votes is back with an empty disk.
+    /// A voter returns with an empty disk.
     Wipe(usize),
-    /// Somebody makes a topic while the next broker that is removed still runs, and it gets the only replica.
+    /// A new topic's only replica lands on the next removed broker before it stops.
     MakeTopic,
-    /// The operator does something, or ends meanwhile.
+    /// The operator reconciles, optionally crashing.
     Pass(Option<Kill>),
 }
 
 #[test]
-fn whatever_happens_together_comes_to_an_end() {
+fn converges_under_random_events() {
     for seed in 0..SEEDS {
         let (brokers, events) = story(seed);
         let result = std::panic::catch_unwind(|| run(brokers, &events));
@@ -76,19 +76,19 @@ fn run(brokers: i32, events: &[Event]) {
     for event in events {
         happen(&mut world, *event);
     }
-    // A person corrects what crashes, and says what is to become of volumes that were deleted by mistake.
+    // An administrator fixes the crashing spec and resolves accidentally deleted volumes.
     world.version += 1;
     for claim in world.volumes.values_mut().filter(|claim| claim.deleted) {
         claim.request = Some(Request::Safely);
     }
-    // And gives a topic more replicas that only a broker has which stays.
+    // They also add replicas to topics held by a single remaining broker.
     let staying = world.wanted();
     world.sole.retain(|id| !staying.contains(id));
     world.run_passes();
     check(&world, brokers);
 }
 
-/// Everything is as the spec asks for, and nothing is missing.
+/// Checks that the cluster matches its spec and has lost nothing.
 fn check(world: &World, brokers: i32) {
     let ids = world.ids();
     assert_eq!(ids.len(), usize::try_from(world.replicas).unwrap());
@@ -109,7 +109,7 @@ fn happen(world: &mut World, event: Event) {
     let ids = world.ids();
     let id = |which: usize| ids[which % ids.len()];
     match event {
-        // What nobody else has is lost for good, and so is a quorum without its majority.
+        // Losing unreplicated data or the quorum's majority is unrecoverable.
         Event::Lose(which) | Event::Delete(which, _) | Event::Wipe(which)
             if !world.can_lose(id(which)) => {}
         Event::Pass(kill) => {

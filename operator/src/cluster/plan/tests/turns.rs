@@ -1,9 +1,9 @@
-//! Somebody else restarts the StatefulSets: `kubectl rollout restart`.
+//! External restarts with `kubectl rollout restart`.
 
 use super::super::model::World;
 
 #[test]
-fn a_restart_of_all_stateful_sets_is_one_of_a_broker_at_a_time() {
+fn external_restart_rolls_one_broker_at_a_time() {
     let mut world = World::of(3);
     world.restarts_sets = true;
     world.pass(None);
@@ -13,7 +13,7 @@ fn a_restart_of_all_stateful_sets_is_one_of_a_broker_at_a_time() {
 }
 
 #[test]
-fn it_may_come_at_any_moment_of_a_roll() {
+fn external_restart_is_safe_at_any_point_of_roll() {
     let rolled = || {
         let mut world = World::of(3);
         world.version = 2;

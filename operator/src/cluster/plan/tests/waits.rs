@@ -1,4 +1,4 @@
-//! What waits keeps back nothing that it may be waiting for.
+//! A waiting step never blocks a step that it depends on.
 
 use crds::Reason;
 
@@ -6,7 +6,7 @@ use super::super::Request;
 use super::super::model::{Kill, World};
 use super::replace::{asked, delete, some, until};
 
-/// A volume does not exist any more, and is to be replaced.
+/// Marks a volume as lost and due for replacement.
 fn lose(world: &mut World, id: i32) {
     let claim = world.volumes.get_mut(&id).unwrap();
     (claim.lost, claim.request) = (true, Some(Request::Safely));
@@ -17,7 +17,7 @@ fn lose(world: &mut World, id: i32) {
 fn a_corrected_spec_does_not_wait_for_a_volume_that_waits_for_it() {
     let mut world = World::of(4);
     world.pods.get_mut(&0).unwrap().crashing = true;
-    // What the deleted volume had may be on the broker that crashes.
+    // The deleted volume's data may be on the crashing broker.
     world.sole.insert(3);
     delete(&mut world, 3);
     assert_eq!(some(&mut world).reason(), Reason::PodFailing);
@@ -33,7 +33,7 @@ fn a_corrected_spec_does_not_wait_for_a_volume_that_waits_for_it() {
 fn a_corrected_spec_does_not_wait_for_a_pod_that_never_ends() {
     let mut world = World::of(3);
     world.pods.get_mut(&0).unwrap().crashing = true;
-    // Somebody has deleted the StatefulSet, and the pod's node is gone.
+    // The StatefulSet was deleted, and the pod's node is gone.
     world.pods.remove(&2);
     world.ending.insert(2, u8::MAX);
     world.version = 2;
@@ -43,7 +43,7 @@ fn a_corrected_spec_does_not_wait_for_a_pod_that_never_ends() {
 }
 
 #[test]
-fn a_dead_broker_goes_while_a_restart_waits_for_its_replicas() {
+fn removes_dead_broker_while_restart_waits_for_its_replicas() {
     let mut world = World::of(4);
     world.pods.get_mut(&1).unwrap().crashing = true;
     (world.replicas, world.remove, world.version) = (3, vec![1], 2);
@@ -53,7 +53,7 @@ fn a_dead_broker_goes_while_a_restart_waits_for_its_replicas() {
 }
 
 #[test]
-fn a_dead_broker_goes_while_a_replacement_waits_for_its_replicas() {
+fn removes_dead_broker_while_replacement_waits_for_its_replicas() {
     let mut world = asked(4, 1);
     world.pods.get_mut(&3).unwrap().crashing = true;
     world.replicas = 3;
@@ -81,7 +81,7 @@ fn a_volume_that_is_lost_while_another_is_filled_is_replaced_too() {
 
 #[test]
 fn a_lost_volume_comes_before_one_that_works_and_waits_for_it() {
-    // Nothing has been deleted yet; and the claim has, while its pod still holds it.
+    // Cover both an intact claim and a deleted one still held by its pod.
     for kill in [Kill::Before, Kill::Within] {
         let mut world = asked(5, 1);
         until(&mut world, |world| !world.voters.contains(&1));
@@ -94,7 +94,7 @@ fn a_lost_volume_comes_before_one_that_works_and_waits_for_it() {
 }
 
 #[test]
-fn a_volume_is_filled_while_a_person_is_waited_for() {
+fn refills_volume_while_awaiting_user_action() {
     let mut world = asked(5, 1);
     until(&mut world, |world| world.volumes[&1].generation == 1);
     // `kubectl delete pvc data-demo-3`: its pod still holds it.
@@ -107,7 +107,7 @@ fn a_volume_is_filled_while_a_person_is_waited_for() {
 }
 
 #[test]
-fn a_claim_that_cannot_be_made_begins_no_other_replacement() {
+fn failed_claim_creation_starts_no_other_replacement() {
     let mut world = World::of(5);
     world.no_claims = true;
     delete(&mut world, 1);

@@ -7,7 +7,7 @@ fn map(entries: &[(&str, &str)]) -> Map {
     entries.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect()
 }
 
-/// A cluster: its record, what its pods' hashes are made of, and its dynamic defaults.
+/// A model cluster: its record, pod hash input and dynamic defaults.
 struct Running {
     record: Record,
     hashed: Map,
@@ -23,7 +23,7 @@ impl Running {
         Self { record, hashed: config, defaults }
     }
 
-    /// Says whether the brokers restart.
+    /// Returns whether the edit restarts the brokers.
     fn edit(&mut self, config: &[(&str, &str)]) -> bool {
         let config = map(config);
         for _ in 0..2 {
@@ -42,7 +42,7 @@ impl Running {
 }
 
 #[test]
-fn a_key_comes_changes_and_goes_without_a_restart() {
+fn adds_changes_and_removes_key_without_restart() {
     let mut cluster = Running::new(&[]);
     for value in ["1", "2"] {
         assert!(!cluster.edit(&[(TIME, value)]));
@@ -54,7 +54,7 @@ fn a_key_comes_changes_and_goes_without_a_restart() {
 }
 
 #[test]
-fn a_key_of_the_file_changes_without_a_restart_and_goes_with_one() {
+fn file_key_needs_restart_only_for_removal() {
     let mut cluster = Running::new(&[(TIME, "1")]);
     for value in ["2", "1"] {
         assert!(!cluster.edit(&[(TIME, value)]));
@@ -74,7 +74,7 @@ fn brokers_that_restart_anyway_find_every_key_in_their_file() {
 }
 
 #[test]
-fn what_somebody_else_has_set_stays() {
+fn preserves_externally_set_defaults() {
     let mut cluster = Running::new(&[]);
     let theirs = map(&[(TIME, "7"), (SIZE, "9")]);
     cluster.defaults = theirs.clone();
@@ -85,7 +85,8 @@ fn what_somebody_else_has_set_stays() {
     assert_eq!(cluster.defaults, theirs);
 }
 
-/// Adds a key, changes it and takes it away: each restarts the brokers, and none makes a default.
+/// Asserts that adding, changing and removing `key` each restart the brokers and set no dynamic
+/// default.
 fn assert_is_left_to_a_roll(key: &str) {
     let mut cluster = Running::new(&[]);
     for config in [vec![(key, "1")], vec![(key, "2")], Vec::new()] {
@@ -96,7 +97,7 @@ fn assert_is_left_to_a_roll(key: &str) {
 }
 
 #[test]
-fn a_broker_gets_all_keys_that_decide_what_is_kept_at_once() {
+fn retention_keys_are_applied_together() {
     let mut cluster = Running::new(&[]);
     cluster.edit(&[("log.cleanup.policy", "compact")]);
     assert!(cluster.edit(&[("log.cleanup.policy", "delete"), ("log.retention.hours", "100000")]));

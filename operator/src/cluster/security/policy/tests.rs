@@ -10,7 +10,7 @@ const MODES: [SecurityMode; 3] = [Disabled, Optional, Required];
 const OUTSIDE_PORT: i32 = 9100;
 const PORTS: [(&str, i32); 5] = [
     ("internal", KAFKA_PORT),
-    // The admin port follows the listener between brokers.
+    // The admin port uses the inter-broker listener's security.
     ("internal", ADMIN_PORT),
     ("scram", SCRAM_PORT),
     ("mtls", MTLS_PORT),
@@ -27,7 +27,7 @@ const SCRAPER: Caller = ("shop", ("app", "scraper"));
 const STRANGERS: [Caller; 4] =
     [("shop", ("app", "other")), ("other", BROKER.1), ("other", OPERATOR.1), ("other", WORKER.1)];
 
-/// A cluster at every stage, on its way to every goal.
+/// Returns a cluster for every combination of stage and target mode.
 fn everywhere(network: &Value) -> Vec<Wanted> {
     let listener = json!({"name": "outside", "type": "internal", "port": OUTSIDE_PORT});
     let object = json!({
@@ -45,7 +45,7 @@ fn everywhere(network: &Value) -> Vec<Wanted> {
     all
 }
 
-/// By the keys that a broker gets in a mode that the cluster has, or is about to have.
+/// Decides from the broker settings of the current and upcoming modes.
 fn may_be_anonymous(wanted: &Wanted, listener: &str) -> bool {
     let (stage, goal) = (wanted.security.stage, wanted.security.goal);
     [stage.from, stage.to, goal].into_iter().any(|mode| {
@@ -79,7 +79,7 @@ fn admits(policy: &NetworkPolicy, (namespace, pod): Caller, port: i32) -> bool {
 }
 
 #[test]
-fn a_port_that_may_take_anonymous_callers_admits_no_stranger() {
+fn anonymous_ports_admit_only_known_peers() {
     let named = |is_named: bool, (_, (key, value)): Caller| {
         Vec::from_iter(is_named.then(|| json!({"podSelector": {"matchLabels": {key: value}}})))
     };
@@ -113,7 +113,7 @@ fn a_port_that_may_take_anonymous_callers_admits_no_stranger() {
 }
 
 #[test]
-fn it_comes_when_nobody_is_anonymous_and_goes_when_all_brokers_are_open() {
+fn policy_exists_from_required_until_disabled() {
     for wanted in everywhere(&json!({})) {
         let (stage, goal) = (wanted.security.stage, wanted.security.goal);
         let expected = [!may_be_anonymous(&wanted, "internal"), stage != Stage::OPEN];

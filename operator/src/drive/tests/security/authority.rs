@@ -74,7 +74,7 @@ async fn a_replacement_waits_for_every_secret_and_every_broker() {
 }
 
 #[tokio::test]
-async fn a_given_authority_is_waited_for_and_a_lost_one_is_not_made_anew() {
+async fn waits_for_provided_ca_and_does_not_recreate_lost_ca() {
     let demo = Demo::new(json!({"security": {"authority": {"secretName": "ours"}}})).await;
     assert!(message(&demo.pass().await).contains("there is no Secret ours"));
     assert_eq!(demo.api.get(SET), None);

@@ -85,7 +85,7 @@ async fn listeners_whose_addresses_are_known_are_served_from_the_start() {
 }
 
 #[tokio::test]
-async fn host_names_lead_to_the_brokers_by_the_routes_that_kubernetes_knows() {
+async fn routes_host_names_with_supported_api_version() {
     let listener = |name: &str, kind: &str, port: i32| json!({"name": name, "type": kind, "port": port, "advertisedHost": format!("{name}-{{id}}.example.com"), "bootstrap": {"host": format!("{name}.example.com")}});
     let mut routed = listener("gate", "tlsRoute", 9100);
     routed["gateway"] = json!({"name": "edge"});
@@ -112,7 +112,7 @@ async fn host_names_lead_to_the_brokers_by_the_routes_that_kubernetes_knows() {
 }
 
 #[tokio::test]
-async fn a_listener_that_cannot_work_is_refused_with_its_place() {
+async fn rejects_invalid_listener_with_field_path() {
     for (listener, why) in [
         (json!({"name": "scram", "type": "internal", "port": 9100}), "the name is taken"),
         (json!({"name": "a", "type": "internal", "port": 9644}), "port 9644 is taken"),

@@ -1,4 +1,4 @@
-//! A cluster's security. It has one broker, which is restarted without being asked.
+//! Security tests with a single broker, which restarts without safety checks.
 
 mod authority;
 mod invalid_spec;
@@ -33,13 +33,13 @@ impl Demo {
         demo
     }
 
-    /// Gives the status.
+    /// Reconciles and returns the status.
     async fn pass(&self) -> Value {
         one::<Cluster>(&guard(&self.api, "demo"), &self.ctx).await.unwrap();
         self.api.get(&path::<Cluster>("demo")).unwrap()["status"].take()
     }
 
-    /// Passes, between which Kubernetes starts the pod. Gives the last status.
+    /// Reconciles repeatedly, starting the pod in between. Returns the last status.
     async fn run(&self, passes: usize) -> Value {
         let mut status = Value::Null;
         for _ in 0..passes {
@@ -59,7 +59,7 @@ impl Demo {
         secret_text(&secret, key).unwrap().to_owned()
     }
 
-    /// A key that the broker is started with.
+    /// Returns one of the broker's startup settings.
     fn setting(&self, key: &str) -> Option<String> {
         let set = self.api.get(SET).unwrap();
         let args = set["spec"]["template"]["spec"]["containers"][0]["args"].as_array().unwrap();
@@ -71,7 +71,7 @@ impl Demo {
         self.core("configmaps/demo-identity").unwrap()["data"]["security"].take()
     }
 
-    /// Whether the NetworkPolicy admits everybody to a port.
+    /// Returns whether the NetworkPolicy admits all traffic to a port.
     fn is_open(&self, port: i32) -> bool {
         let policy = self.api.get(POLICY).unwrap();
         let has_port =

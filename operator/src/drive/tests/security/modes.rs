@@ -4,7 +4,7 @@ fn mode(mode: &str) -> Value {
     json!({"security": {"mode": mode}})
 }
 
-/// Deletes the Cluster, and makes another one of the same name.
+/// Deletes and recreates the Cluster.
 async fn make_anew(demo: &Demo) {
     demo.api.remove(SET);
     demo.api.remove(&format!("{CORE}/pods/demo-0-0"));
@@ -13,7 +13,7 @@ async fn make_anew(demo: &Demo) {
 }
 
 #[tokio::test]
-async fn a_new_cluster_is_protected_and_stays_so_whatever_is_lost() {
+async fn new_cluster_is_secured_and_stays_so_after_any_loss() {
     let demo = Demo::new(json!({"security": {"superUsers": ["User:a$(B)"]}})).await;
     let status = demo.run(1).await;
     assert_eq!(status["bootstrap"], "demo-kafka.shop.svc:9093");
@@ -36,7 +36,7 @@ async fn a_new_cluster_is_protected_and_stays_so_whatever_is_lost() {
 }
 
 #[tokio::test]
-async fn an_open_cluster_stays_as_it_is_also_when_it_is_made_anew() {
+async fn open_cluster_stays_open_when_recreated() {
     let demo = Demo::new(mode("disabled")).await;
     change(&demo.api, "/spec", json!({}));
     let status = demo.run(2).await;
@@ -45,7 +45,7 @@ async fn an_open_cluster_stays_as_it_is_also_when_it_is_made_anew() {
     assert_eq!(demo.setting("listeners"), None);
     let writes = demo.api.writes();
     assert!(!writes.iter().any(|w| w.contains("/secrets/") || w == POLICY), "{writes:?}");
-    // No broker has said that its image has TLS.
+    // No broker has confirmed TLS support.
     change(&demo.api, "/spec", mode("required"));
     let status = demo.run(3).await;
     assert!(message(&status).contains("broker 0 does not answer"), "{status}");
@@ -82,7 +82,7 @@ async fn each_step_waits_for_the_workers_to_change_over() {
     demo.run(2).await;
     assert_eq!((demo.stage(), demo.setting("listeners")), (json!("optional,disabled"), None));
     assert!(demo.ctx.kafka.brokers_https("demo-kafka.shop.svc:9092").is_none());
-    // Server-side apply takes the annotation away, which this API server does not.
+    // The fake API server does not remove the annotation as server-side apply would.
     let mut set = demo.api.get(SET).unwrap();
     set["spec"]["template"]["metadata"]["annotations"] = json!({});
     demo.api.put(SET, set);
@@ -92,7 +92,7 @@ async fn each_step_waits_for_the_workers_to_change_over() {
 }
 
 #[tokio::test]
-async fn keys_that_fight_the_operator_are_refused_only_where_it_protects() {
+async fn rejects_conflicting_keys_only_when_secured() {
     let config = json!({"listener.name.scram.ssl.client.auth": "none"});
     let protected = Demo::new(json!({"config": config})).await;
     assert!(message(&protected.pass().await).starts_with("spec.config may not set listener.name"));

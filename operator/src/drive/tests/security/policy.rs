@@ -1,9 +1,9 @@
-//! When the NetworkPolicy changes. Whom it admits is tested beside the code that builds it.
+//! The NetworkPolicy's lifecycle. Its rules are tested with the code that builds it.
 
 use super::*;
 
 #[tokio::test]
-async fn the_way_back_begins_once_the_policy_is_closed() {
+async fn disabling_security_waits_for_restricted_policy() {
     let demo = Demo::new(json!({})).await;
     demo.run(2).await;
     demo.api.refuse(&[POLICY.to_owned()]);
@@ -17,7 +17,7 @@ async fn the_way_back_begins_once_the_policy_is_closed() {
 }
 
 #[tokio::test]
-async fn a_policy_that_was_orphaned_is_taken_up_and_that_of_somebody_else_stays() {
+async fn adopts_orphaned_policy_and_keeps_foreign_one() {
     let demo = Demo::new(json!({})).await;
     let mut policy = demo.api.get(POLICY).unwrap();
     (policy["metadata"]["ownerReferences"], policy["spec"]["ingress"]) = (json!([]), json!([]));

@@ -25,7 +25,7 @@ impl Demo {
         self.api.get(PROXY_POLICY).unwrap()["spec"]["ingress"][0]["from"].take()
     }
 
-    /// A new cluster whose proxy has its StatefulSet, and could log in.
+    /// Creates a cluster whose proxy has a StatefulSet and a ready User.
     async fn with_proxy_user(security: Value) -> Self {
         let demo = Self::new(json!({"security": security, "restProxy": {}})).await;
         let status = demo.run(3).await;
@@ -41,7 +41,7 @@ impl Demo {
 }
 
 #[tokio::test]
-async fn a_proxy_comes_and_goes_with_its_field_and_the_brokers_stay_as_they_are() {
+async fn proxy_follows_spec_without_affecting_brokers() {
     let demo = Demo::new(json!({"security": {"mode": "disabled"}})).await;
     assert_eq!(demo.run(2).await.get("restProxy"), None);
     assert!(demo.api.writes().iter().all(|path| !path.contains("rest")));
@@ -75,7 +75,7 @@ async fn a_proxy_comes_and_goes_with_its_field_and_the_brokers_stay_as_they_are(
 }
 
 #[tokio::test]
-async fn the_proxy_of_a_protected_cluster_asks_for_logins_and_admits_the_clients_of_the_brokers() {
+async fn secured_proxy_requires_login_and_admits_broker_clients() {
     let shop = json!({"podSelector": {"matchLabels": {"app": "shop"}}});
     let demo = Demo::with_proxy_user(json!({"networkPolicy": {"clientsFrom": [shop]}})).await;
     assert_eq!(demo.run(1).await["restProxy"]["url"], "https://demo-rest-proxy.shop.svc:8082");
@@ -102,7 +102,7 @@ async fn the_proxy_of_a_protected_cluster_asks_for_logins_and_admits_the_clients
 }
 
 #[tokio::test]
-async fn a_proxy_that_takes_anonymous_callers_is_not_open_to_all_and_holds_no_change_back() {
+async fn anonymous_proxy_is_restricted_and_blocks_no_transition() {
     let demo = Demo::with_proxy_user(json!({"mode": "required"})).await;
     assert_eq!(demo.proxy_peers(), Value::Null);
     demo.edit("security", json!({"mode": "optional"}));
@@ -114,7 +114,7 @@ async fn a_proxy_that_takes_anonymous_callers_is_not_open_to_all_and_holds_no_ch
 }
 
 #[tokio::test]
-async fn a_service_of_somebody_else_is_neither_taken_over_nor_deleted() {
+async fn foreign_service_is_neither_adopted_nor_deleted() {
     let demo = Demo::new(json!({"security": {"mode": "disabled"}, "restProxy": {}})).await;
     let other = json!({"metadata": {"name": "demo-rest-proxy", "namespace": "shop"}});
     demo.api.put(&format!("{CORE}/{SERVICE}"), other.clone());

@@ -1,9 +1,9 @@
-//! Clusters that find something there already.
+//! Clusters with preexisting objects.
 
 use super::*;
 
 #[tokio::test]
-async fn a_broker_that_has_yet_to_say_the_clusters_id_is_asked_over_tls() {
+async fn queries_legacy_broker_for_cluster_id_over_tls() {
     let demo = Demo::new(json!({})).await;
     demo.api.remove(SET);
     demo.api.remove(&format!("{CORE}/configmaps/demo-identity"));
@@ -15,7 +15,7 @@ async fn a_broker_that_has_yet_to_say_the_clusters_id_is_asked_over_tls() {
 }
 
 #[tokio::test]
-async fn a_key_that_an_older_image_ignored_holds_back_another_image() {
+async fn previously_ignored_key_blocks_upgrade() {
     let demo = Demo::new(json!({"security": {"mode": "disabled"}})).await;
     let mut spec = json!({"config": {"authorizer.class.name": "StandardAuthorizer"}});
     change(&demo.api, "/spec", spec.clone());
@@ -27,7 +27,7 @@ async fn a_key_that_an_older_image_ignored_holds_back_another_image() {
 }
 
 #[tokio::test]
-async fn a_persons_secret_is_not_overwritten() {
+async fn foreign_secret_is_not_overwritten() {
     let demo = Demo::new(json!({"security": {"mode": "disabled"}})).await;
     put_secret(&demo.api, json!({"name": "demo-broker-tls"}), &[("tls.crt", "mine")]);
     change(&demo.api, "/spec", json!({"security": {"mode": "required"}}));
@@ -36,7 +36,7 @@ async fn a_persons_secret_is_not_overwritten() {
 }
 
 #[tokio::test]
-async fn a_persons_service_is_neither_overwritten_nor_deleted() {
+async fn foreign_service_is_neither_overwritten_nor_deleted() {
     let demo = Demo::new(json!({})).await;
     let put = |name: &str, labels: Value| {
         let service = json!({"metadata": {"name": name, "namespace": "shop", "labels": labels}});

@@ -1,4 +1,4 @@
-//! What clients can do with the Secret of a User.
+//! Client access with a User's Secret.
 
 use ::security::Principal;
 use ::security::acl::{Acl, AclFilter, Operation, ResourceType};
@@ -13,7 +13,7 @@ fn has_no_finalizer(user: &Value) -> bool {
 }
 
 #[tokio::test]
-async fn a_user_has_exactly_what_its_spec_says_until_it_is_deleted() {
+async fn permissions_match_spec_until_deletion() {
     let rig = Rig::start().await;
     let (admin, alice) = (rig.admin(), Principal::user("alice"));
     let spec = json!({"authentication": {"type": "scram-sha-512"}, "reads": ["a-*"], "quotas": {"producerByteRate": 5000}});
@@ -76,7 +76,7 @@ async fn both_passwords_work_during_the_overlap_and_one_after_it() {
 }
 
 #[tokio::test]
-async fn a_certificate_of_another_namespace_follows_the_authority_and_goes_with_the_grant() {
+async fn cross_namespace_certificate_follows_ca_and_grant() {
     let rig = Rig::start().await;
     let grant = |namespaces: Value| {
         let mut cluster = rig.api.get(&path::<Cluster>("main")).unwrap();
@@ -106,7 +106,7 @@ async fn a_certificate_of_another_namespace_follows_the_authority_and_goes_with_
 }
 
 #[tokio::test]
-async fn a_right_is_revoked_also_when_somebody_else_has_taken_the_secret() {
+async fn revokes_acl_even_if_secret_is_foreign() {
     let rig = Rig::start().await;
     put_user(&rig.api, json!({"authentication": {"type": "scram-sha-512"}, "reads": ["a", "b"]}));
     let secret = rig.edit(|_| {}).await;

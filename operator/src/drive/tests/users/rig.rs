@@ -58,7 +58,7 @@ impl Rig {
         self.operator.admin()
     }
 
-    /// Makes passes over the User at this path until `holds` is true of it.
+    /// Reconciles the User at `path` until `holds` is true.
     pub(super) async fn until(&self, path: &str, holds: impl Fn(&Value) -> bool) -> Value {
         let began = std::time::Instant::now();
         loop {
@@ -74,7 +74,7 @@ impl Rig {
         }
     }
 
-    /// Changes `alice`, and makes passes until she is ready. Returns her Secret.
+    /// Edits `alice`, reconciles until ready, and returns the Secret.
     pub(super) async fn edit(&self, change: impl FnOnce(&mut Value)) -> Secret {
         let path = path::<User>("alice");
         let mut user = self.api.get(&path).unwrap();

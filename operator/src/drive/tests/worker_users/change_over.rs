@@ -1,4 +1,4 @@
-//! Workers that could not do their work if they logged in stay as they are, but for the login of their REST API.
+//! Workers that would lose access do not switch to authenticating, but still secure their REST API.
 
 use crds::streams_app::resource::StreamsApp;
 
@@ -33,7 +33,7 @@ async fn a_connect_waits_for_the_topics_of_connectors_that_were_made_over_rest()
 }
 
 #[tokio::test]
-async fn an_app_waits_for_the_topics_of_its_own_topology() {
+async fn app_with_built_in_topology_waits_for_topic_access() {
     let (api, ctx) = FakeApi::start().await;
     put_cluster(&api, "optional");
     let mut spec = json!({"clusterRef": {"name": "main"}, "image": "own:1"});
@@ -45,7 +45,8 @@ async fn an_app_waits_for_the_topics_of_its_own_topology() {
     assert!(topics(&api, "x-streams").contains(&"a".to_owned()));
 }
 
-/// Starts workers on an `optional` cluster, and makes an edit that is refused before the cluster becomes `required`.
+/// Starts workers on an `optional` cluster and applies a rejected edit before it becomes
+/// `required`.
 async fn requires_logins_when_held_back<K: Reconciled>(set: &str, mut spec: Value) {
     let (api, ctx) = FakeApi::start().await;
     put_cluster(&api, "optional");
