@@ -1,4 +1,4 @@
-//! What the operator asks of the Streams library.
+//! The operator's interface to the Streams library.
 
 use client::{Admin, ClientError};
 use futures_util::future::BoxFuture;
@@ -25,7 +25,7 @@ pub(crate) fn check_app(spec: &Value) -> Vec<AppProblem> {
 
 impl AppLibrary for Library {
     fn check_edit(&self, running: &Value, edited: &Value) -> Result<Vec<String>, Vec<AppProblem>> {
-        // Nothing is known of a topology that is in an image, or that a later release has accepted.
+        // A topology built into an image or accepted by a later release cannot be checked.
         let (Ok((_, running)), Ok((spec, edited))) = (compile(running), compile(edited)) else {
             return Ok(Vec::new());
         };

@@ -1,4 +1,4 @@
-//! The command line's shape: the list of commands and the flags that all of them have.
+//! Subcommands and global flags.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -45,7 +45,7 @@ pub(crate) struct Cli {
 
 #[derive(Debug, Args)]
 pub(crate) struct LoggingArgs {
-    /// How logs are written to standard error; RUST_LOG says which, as in `info,broker=debug`
+    /// Format of logs on standard error; filter them with RUST_LOG, e.g. `info,broker=debug`
     #[arg(
         long,
         global = true,
@@ -57,7 +57,7 @@ pub(crate) struct LoggingArgs {
     pub(crate) log_format: LogFormat,
 }
 
-/// For people, or one JSON object a line for collectors.
+/// Human-readable text, or JSON lines for log collectors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum LogFormat {
     Text,
@@ -90,7 +90,7 @@ pub(crate) enum Command {
 }
 
 impl Command {
-    /// Servers log what they do, tools only what is wrong.
+    /// Returns the default level: servers log their activity, tools only problems.
     pub(crate) fn default_log_level(&self) -> &'static str {
         match self {
             Self::Broker(_)
@@ -107,13 +107,13 @@ impl Command {
     }
 }
 
-/// The commands that have the names of Kafka's scripts.
+/// Commands named after Kafka's scripts.
 const SCRIPTS: [&str; 2] = ["connect-standalone", "connect-distributed"];
 
-/// Reads the process's arguments. A program that is called by the name of one of Kafka's scripts runs that command.
+/// Parses the arguments. If the binary is invoked as one of Kafka's scripts, selects that command.
 ///
 /// # Errors
-/// Wrong usage, or the help or version that was asked for.
+/// If the usage is invalid, or help or the version was requested.
 pub(crate) fn parse(mut arguments: Vec<OsString>) -> Result<Cli, clap::Error> {
     let name = arguments.first().and_then(|program| Path::new(program).file_name()?.to_str());
     let name = name.map(|name| name.strip_suffix(".sh").unwrap_or(name));
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn kafkas_scripts_take_a_folder_for_files_and_say_why_they_take_no_daemon() {
+    fn kafka_scripts_accept_files_dir_and_reject_daemon_flag() {
         let parse = |line: String| parse(line.split(' ').map(Into::into).collect());
         for call in ["bin/connect-distributed.sh", "vltava connect-standalone"] {
             parse(format!("{call} --files-dir data w.properties")).unwrap();
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn every_command_says_what_it_does() {
+    fn every_command_has_help() {
         for command in Cli::command().get_subcommands() {
             assert!(command.get_about().is_some(), "{} has no help", command.get_name());
             for argument in command.get_arguments() {

@@ -1,11 +1,11 @@
-//! The group and the topics of the worker of `vltava connect` and `vltava up`.
+//! Worker group and internal topics for `vltava connect` and `vltava up`.
 
 use connect::WorkerConfig;
 
-/// Takes them from the worker's properties, and warns of the keys of single topics.
+/// Reads the group and topic settings from the worker properties. Warns about per-topic keys.
 ///
 /// # Errors
-/// A sentence about a number that is none.
+/// If a numeric setting is invalid.
 pub(crate) fn take(config: &mut WorkerConfig) -> Result<(), String> {
     for key in config.take_uniform_topics().map_err(|problem| problem.message)? {
         tracing::warn!(

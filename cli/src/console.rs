@@ -1,11 +1,12 @@
-//! The one owner of standard error: permanent lines scroll by, a live area (on a terminal) stays below them.
+//! Sole writer of standard error. On a terminal, a live status area stays below the scrolling
+//! output.
 
 use std::io::{self, IsTerminal, Write};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::visible;
 
-/// A terminal that does not say how large it is.
+/// Fallback if the terminal does not report its size.
 const DEFAULT_COLUMNS: usize = 100;
 const DEFAULT_ROWS: usize = 24;
 
@@ -30,28 +31,29 @@ impl Console {
         Self { inner: Arc::new(Mutex::new(Inner { shown: 0, live: Vec::new() })), terminal }
     }
 
-    /// Whether there is somebody to draw for.
+    /// Returns whether standard error is a terminal.
     pub(crate) fn is_terminal(&self) -> bool {
         self.terminal
     }
 
-    /// A line that stays.
+    /// Prints a permanent line.
     pub(crate) fn line(&self, text: &str) {
         self.write(&visible::lines(text));
     }
 
-    /// An event of the log, with colours.
+    /// Prints a log event, preserving its colours.
     pub(crate) fn log(&self, text: &str) {
         self.write(&visible::log(text));
     }
 
-    /// `error: …`, red where there is colour.
+    /// Prints `error: …`, in red if colour is enabled.
     pub(crate) fn error(&self, text: &str) {
         let label = if self.terminal { "\x1b[1;31merror:\x1b[0m" } else { "error:" };
         self.write(&format!("{label} {}", visible::lines(text)));
     }
 
-    /// Replaces the live area. What others wrote in its lines is escaped already. Nothing happens where there is no terminal.
+    /// Replaces the live area, on a terminal only. Untrusted text in `lines` must already be
+    /// escaped.
     pub(crate) fn show(&self, lines: Vec<String>) {
         if !self.terminal {
             return;
@@ -80,8 +82,8 @@ impl Console {
 }
 
 impl Inner {
-    /// Erases the live area, writes `permanent`, draws the live area again, in one write so that nothing flickers.
-    /// A standard error that cannot be written to leaves nobody to tell, so failures are ignored.
+    /// Erases the live area, writes `permanent` and redraws, in one write to avoid flicker. Write
+    /// errors are ignored because there is nowhere to report them.
     fn draw(&mut self, permanent: &str) {
         let mut out = String::new();
         if self.shown > 0 {
@@ -99,7 +101,6 @@ impl Inner {
     }
 }
 
-/// Columns and rows of the terminal.
 fn size() -> (usize, usize) {
     let size = rustix::termios::tcgetwinsize(io::stderr()).ok();
     let known = |cells: Option<u16>, default| match cells {
@@ -112,7 +113,7 @@ fn size() -> (usize, usize) {
     )
 }
 
-/// As many lines as `rows` can hold: what has scrolled off the screen cannot be erased any more.
+/// Limits `lines` to `rows`, because lines that scroll off the screen cannot be erased.
 fn fit(lines: &[String], rows: usize) -> Vec<String> {
     if lines.len() <= rows {
         return lines.to_vec();
@@ -123,7 +124,7 @@ fn fit(lines: &[String], rows: usize) -> Vec<String> {
     fitting
 }
 
-/// Cuts `line` to `width` visible characters: a line that wraps would break the count of lines to erase.
+/// Truncates `line` to `width` visible characters. Wrapping would break the erase count.
 fn clip(line: &str, width: usize) -> String {
     let (mut out, mut visible, mut in_escape) = (String::with_capacity(line.len()), 0, false);
     for c in line.chars() {
@@ -154,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn clipping_counts_only_what_is_seen() {
+    fn clipping_counts_only_visible_characters() {
         assert_eq!(clip("\x1b[1mabcdef\x1b[0m", 10), "\x1b[1mabcdef\x1b[0m");
         assert_eq!(clip("\x1b[1mabcdef", 4), "\x1b[1mabc…");
     }

@@ -1,25 +1,23 @@
-//! How keys and values are typed and shown by `produce` and `consume`.
+//! Key and value formats of `produce` and `consume`.
 
 mod json;
 
 use bytes::Bytes;
 use clap::ValueEnum;
 
-/// The types that Kafka's own serializers write and a person can read.
+/// Human-readable formats compatible with Kafka's serializers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Format {
-    // Comments, not documentation: clap would spread the help of every flag over ten lines.
-    // UTF-8 text.
+    // UTF-8 text. Doc comments on these variants would switch clap to its long help layout.
     String,
-    // Kafka's Long: 8 bytes, the highest first.
+    // Kafka's Long: 8 bytes, big-endian.
     Long,
-    // Checked when written, compact when shown.
+    // Validated on input, compacted on output.
     Json,
     // Bytes as hexadecimal digits.
     Hex,
 }
 
-/// Text that is not what the format says.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum FormatError {
     #[error("'{0}' is not a whole number between -2^63 and 2^63 - 1")]
@@ -31,10 +29,10 @@ pub(crate) enum FormatError {
 }
 
 impl Format {
-    /// Bytes of `text` as a record carries them.
+    /// Encodes `text` as record bytes.
     ///
     /// # Errors
-    /// When `text` is not what the format says.
+    /// If `text` is invalid in this format.
     pub(crate) fn encode(self, text: &str) -> Result<Bytes, FormatError> {
         match self {
             Self::String => Ok(Bytes::copy_from_slice(text.as_bytes())),
@@ -51,8 +49,7 @@ impl Format {
         }
     }
 
-    /// `bytes` as text; what is not of the format is shown as `0x…`, since a reader is better served by the bytes
-    /// than by an error in the middle of a topic.
+    /// Decodes `bytes` as text. Invalid data is shown as `0x…` so that consuming can continue.
     pub(crate) fn decode(self, bytes: Option<&[u8]>) -> String {
         let Some(bytes) = bytes else { return "null".to_owned() };
         let text = match self {
@@ -81,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_is_shown_again() {
+    fn formats_round_trip() {
         for (format, text, shown) in [
             (Format::String, "žluťoučký", "žluťoučký"),
             (Format::Long, "-42", "-42"),
@@ -96,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_long_or_json_is_refused_or_shown_as_bytes() {
+    fn invalid_long_or_json_is_rejected_or_shown_as_hex() {
         assert_eq!(Format::Long.encode("1.5"), Err(FormatError::Long("1.5".into())));
         assert!(matches!(Format::Json.encode("{"), Err(FormatError::Json { .. })));
         assert_eq!(Format::Hex.encode("abc"), Err(FormatError::Hex("abc".into())));

@@ -1,9 +1,9 @@
-//! The `vltava` binary: one command a file in [`commands`], the laptop's engine in [`up`], plans for Kubernetes in
-//! [`kubernetes`].
+//! The `vltava` binary. [`commands`] has the subcommands, [`up`] the local engine, and
+//! [`kubernetes`] the Kubernetes dry run.
 //!
-//! Invariants: only this crate prints to standard output (records and reports; never logs); standard error carries
-//! logs, refusals and the state of `up`; a closed pipe ends a command quietly; SIGINT and SIGTERM stop every
-//! long-running command cleanly.
+//! Only this crate prints to standard output, and only records and reports. Logs, errors and the
+//! status of `up` go to standard error. A closed pipe ends a command silently. SIGINT and SIGTERM
+//! shut down long-running commands gracefully.
 
 #[cfg(feature = "kubernetes")]
 mod app_library;

@@ -1,8 +1,8 @@
-//! The objects of a document: one, or those of a `List`, which is what `kubectl get -o yaml` writes.
+//! Expansion of `List` documents, as written by `kubectl get -o yaml`.
 
 use crate::yaml::{Node, Value};
 
-/// The objects that `root` holds. As for `kubectl apply`, whatever has a kind that ends with `List`, and items, is a list.
+/// Returns the objects in `root`. As in `kubectl apply`, any `*List` kind with items is expanded.
 pub(crate) fn objects(root: Node) -> Vec<Node> {
     let is_list =
         root.get("kind").and_then(Node::as_str).is_some_and(|kind| kind.ends_with("List"));
@@ -26,7 +26,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_is_its_items() {
+    fn expands_list_into_items() {
         let list = "apiVersion: v1\nkind: List\nitems:\n- kind: Topic\n- kind: User\n";
         assert_eq!(of(list), [(4, "Topic".to_owned()), (5, "User".to_owned())]);
         assert_eq!(of("kind: TopicList\nitems: []\n"), []);

@@ -1,10 +1,10 @@
-//! Standard output of the tools: buffered, and quiet when the reader has gone (`vltava consume … | head`).
+//! Buffered standard output that tolerates a closed pipe (`vltava consume … | head`).
 
 use std::io::{self, BufWriter, StdoutLock, Write};
 
 use crate::visible;
 
-/// Rows of text in columns as wide as their widest cell. Control characters are shown, so that a row is one line.
+/// A table with aligned columns. Control characters are escaped to keep each row on one line.
 #[derive(Debug, Default)]
 pub(crate) struct Table {
     rows: Vec<Vec<String>>,
@@ -20,7 +20,7 @@ impl Table {
     }
 
     /// # Errors
-    /// As the writer's.
+    /// If writing fails.
     pub(crate) fn print(&self, out: &mut impl Write) -> io::Result<()> {
         let columns = self.rows.iter().map(Vec::len).max().unwrap_or(0);
         let width = |column: usize| {
@@ -40,12 +40,11 @@ impl Table {
     }
 }
 
-/// Standard output, buffered; flush it before waiting for anything.
+/// Returns buffered standard output. Flush it before blocking.
 pub(crate) fn stdout() -> BufWriter<StdoutLock<'static>> {
     BufWriter::new(io::stdout().lock())
 }
 
-/// Whether `error` says only that nobody reads our output any more.
 pub(crate) fn is_closed_pipe(error: &anyhow::Error) -> bool {
     error
         .chain()
@@ -53,7 +52,7 @@ pub(crate) fn is_closed_pipe(error: &anyhow::Error) -> bool {
         .any(|cause| cause.kind() == io::ErrorKind::BrokenPipe)
 }
 
-/// A number of bytes for people: `12.0 MiB`.
+/// Formats a byte count, such as `12.0 MiB`.
 pub(crate) fn bytes(count: u64) -> String {
     const UNITS: [&str; 4] = ["KiB", "MiB", "GiB", "TiB"];
     if count < 1024 {
@@ -85,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_read_well() {
+    fn formats_byte_counts() {
         assert_eq!(bytes(1023), "1023 bytes");
         assert_eq!(bytes(12 << 20), "12.0 MiB");
         assert_eq!(bytes(u64::MAX), "16777215.9 TiB");

@@ -1,4 +1,5 @@
-//! Connect's plugins in this build of the binary. Those that take long to compile are behind cargo features.
+//! Connect's plugins in this build of the binary. Those that take long to compile are behind cargo
+//! features.
 
 use connect::plugins::Plugins;
 
@@ -101,7 +102,7 @@ const OPTIONAL: [(&str, &[&str]); 8] = [
     ),
 ];
 
-/// All that this build has. A class that it lacks is refused with the command that adds it.
+/// Returns the plugins in this build. The error for a missing class includes the build command.
 pub(crate) fn all() -> Plugins {
     let mut plugins = Plugins::builtin();
     let built = built();

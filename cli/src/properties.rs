@@ -1,4 +1,4 @@
-//! Properties, in a file as Java reads it or on the command line.
+//! Parsing of Java properties files and command-line properties.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -8,12 +8,12 @@ use connect::config::ConfigFile;
 /// Reads `path`.
 ///
 /// # Errors
-/// When the file cannot be read, is too large or is no text, or Java would refuse it.
+/// If the file is unreadable, too large, not text, or not a valid Java properties file.
 pub(crate) fn read(path: &Path) -> anyhow::Result<BTreeMap<String, String>> {
     Ok(ConfigFile::read(path)?.config)
 }
 
-/// `KEY=VALUE`, as given on a command line.
+/// Parses a `KEY=VALUE` argument.
 ///
 /// # Errors
 /// When there is no `=`.

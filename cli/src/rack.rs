@@ -1,7 +1,7 @@
-//! A broker's rack on Kubernetes: the zone of its node, from the labels of its pod.
+//! Derives a broker's rack from the zone label of its pod.
 //!
-//! A pod gets that label once it has a node, which may be after its first container has started. So the labels come as a file
-//! (a downward API volume), which changes with them, and not as a variable, which does not.
+//! The label is set after scheduling, possibly after the container has started. It is therefore
+//! read from a downward API volume, which is updated, unlike an environment variable.
 
 use std::io;
 use std::path::Path;
@@ -11,13 +11,13 @@ use anyhow::Context as _;
 
 /// <https://kubernetes.io/docs/reference/labels-annotations-taints/#topologykubernetesiozone>
 const ZONE: &str = "topology.kubernetes.io/zone";
-/// Longest wait for the label. The operator sets it on every pod that has a node, an empty one where there is no zone; it may be
-/// starting itself, and a busy kubelet writes a label into the pod's files up to 90 s after it was set. Without it a broker is of more
-/// use without a rack than not at all.
+/// Timeout for the label, after which the broker starts without a rack. The operator sets the label
+/// on every scheduled pod, empty if there is no zone. However, the operator may still be starting,
+/// and a busy kubelet takes up to 90 s to update the file.
 const PATIENCE: Duration = Duration::from_secs(120);
 const POLL: Duration = Duration::from_millis(50);
 
-/// The rack in a file of labels, as the downward API writes `metadata.labels`; `None` where nodes have no zones that are known.
+/// Reads the rack from a downward API `metadata.labels` file. Returns `None` if no zone is known.
 ///
 /// # Errors
 /// When the file cannot be read.
@@ -55,11 +55,11 @@ async fn within(patience: Duration, file: &Path) -> anyhow::Result<Option<String
     Ok(Some(zone).filter(|zone| !zone.is_empty()))
 }
 
-/// The zone as far as the file has one; empty is known to be none.
+/// Returns the zone label, if present. An empty value means that the node has no zone.
 fn read(file: &Path) -> io::Result<Option<String>> {
     let labels = std::fs::read_to_string(file)?;
     let zone = labels.lines().find_map(|line| line.strip_prefix(ZONE)?.strip_prefix('='));
-    // A label's value holds nothing that the quotes would have to escape.
+    // Label values contain no characters that need escaping.
     Ok(zone.map(|quoted| quoted.trim_matches('"').to_owned()))
 }
 
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_label_that_comes_late_is_waited_for() {
+    async fn waits_for_late_label() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let later = async {
             tokio::time::sleep(POLL / 2).await;
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_file_that_is_not_there_is_named() {
+    async fn error_names_missing_file() {
         let error = of_labels(Path::new("no/labels")).await.unwrap_err();
         assert!(format!("{error:#}").contains("no/labels"), "{error:#}");
     }

@@ -1,25 +1,25 @@
-//! Text that others wrote (names of groups and files, records, messages of servers), made safe for terminals and logs: a control
-//! character in it is shown and not carried out, and no part of it can look like a line of ours.
+//! Escapes untrusted text (names, records, server messages) for terminals and logs, so that it
+//! cannot inject control sequences or forge output lines.
 
 use std::borrow::Cow;
 
-/// `text` on one line.
+/// Escapes `text` to a single line.
 pub(crate) fn line(text: &str) -> Cow<'_, str> {
     without(text, char::is_control)
 }
 
-/// `text` with its line breaks; every line after the first is indented, unlike ours.
+/// Escapes `text`, keeping line breaks and indenting continuation lines.
 pub(crate) fn lines(text: &str) -> Cow<'_, str> {
     let shown = record(text);
     if shown.contains('\n') { shown.replace('\n', "\n  ").into() } else { shown }
 }
 
-/// `text` with its line breaks and tabs, as a record's value may have them.
+/// Escapes a record value, keeping line breaks and tabs.
 pub(crate) fn record(text: &str) -> Cow<'_, str> {
     without(text, |c| c.is_control() && c != '\n' && c != '\t')
 }
 
-/// A line of the log. Its colours are ours: the ones that a value brings are escaped where values are formatted.
+/// Escapes a log line, keeping colours. Those in values are escaped during formatting.
 pub(crate) fn log(text: &str) -> Cow<'_, str> {
     without(text, |c| c.is_control() && c != '\x1b' && c != '\t')
 }
@@ -42,7 +42,7 @@ mod tests {
     const FORGED: &str = "a\u{1b}[2J\r\nerror: b\tc\u{9b}";
 
     #[test]
-    fn control_characters_are_shown() {
+    fn escapes_control_characters() {
         assert_eq!(line(FORGED), "a\\u{1b}[2J\\r\\nerror: b\\tc\\u{9b}");
         assert_eq!(lines(FORGED), "a\\u{1b}[2J\\r\n  error: b\tc\\u{9b}");
         assert_eq!(record(FORGED), "a\\u{1b}[2J\\r\nerror: b\tc\\u{9b}");
@@ -50,7 +50,7 @@ mod tests {
     }
 
     #[test]
-    fn other_text_stays() {
+    fn preserves_other_text() {
         assert!(matches!(line("žluťoučký 🐎 \\n"), Cow::Borrowed("žluťoučký 🐎 \\n")));
     }
 }

@@ -32,25 +32,25 @@ pub(crate) struct AppArgs {
 
 #[derive(Debug, Subcommand)]
 enum AppCommand {
-    /// Run the tests that the apps carry
+    /// Run the tests defined in the apps
     Test {
-        /// Files or folders with StreamsApps
+        /// Files or directories containing StreamsApps
         #[arg(required = true, value_name = "FILE|DIR")]
         files: Vec<PathBuf>,
     },
-    /// Check types and names down to the expressions
+    /// Check types and names, including those in expressions
     Check {
-        /// Files or folders with StreamsApps
+        /// Files or directories containing StreamsApps
         #[arg(required = true, value_name = "FILE|DIR")]
         files: Vec<PathBuf>,
     },
-    /// Print the topology of an app as an SVG picture
+    /// Print an app's topology as SVG
     Graph {
         /// File with one StreamsApp
         #[arg(value_name = "FILE")]
         file: PathBuf,
     },
-    /// Delete the state and offsets of an app whose workers are stopped, so that it reads its input again
+    /// Delete a stopped app's state and offsets so that it reprocesses its input
     Reset {
         /// File with one StreamsApp
         #[arg(value_name = "FILE")]
@@ -121,7 +121,7 @@ async fn reset(file: &Path, dry_run: bool, cluster: &ClusterArgs) -> anyhow::Res
     Ok(ExitCode::SUCCESS)
 }
 
-/// Runs the tests of one app and prints what came of them.
+/// Runs an app's tests and prints the results.
 fn test(app: &DesiredApp, out: &mut impl Write) -> anyhow::Result<bool> {
     let report = ::streams::app::test_app_with(&app.spec, &crate::plugins::APP_FORMATS);
     writeln!(out, "{}", app.declared.name)?;

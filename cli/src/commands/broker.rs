@@ -27,47 +27,48 @@ const INITIAL_USERS: &str = "sasl.scram.initial.users";
 /// The broker setting that [`BrokerArgs::join_only`] turns off.
 const FOUND: &str = "controller.quorum.found.enable";
 
-/// Where a broker listens if neither `--listen` nor `listeners` says it.
+/// Default address if neither `--listen` nor `listeners` is set.
 const LISTEN: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 9092);
 
 /// Run a broker
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct BrokerArgs {
-    /// The broker's id in its cluster; without it 0, or the setting node.id where the settings' listeners are used
+    /// Node id of the broker. Defaults to 0, or to node.id when the listeners setting is used
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(0..))]
     node_id: Option<i32>,
-    /// Id of the cluster that the data must belong to; without it the data's own, or a new one
+    /// Expected cluster id. Defaults to the id stored with the data, or a new one
     #[arg(long, value_name = "ID")]
     cluster_id: Option<String>,
-    /// Where topics and metadata are kept; the setting log.dirs adds further directories for topics. Without it, the first of log.dirs
+    /// Directory for topics and metadata; log.dirs adds more for topics. Defaults to the first of
+    /// log.dirs
     #[arg(long, value_name = "DIR", required_unless_present = "config")]
     data_dir: Option<PathBuf>,
-    /// Address for Kafka clients; of several listeners, that of the inter-broker listener. Without it 127.0.0.1:9092, or the one in the
-    /// setting listeners where that is used
+    /// Address for Kafka clients, or of the inter-broker listener if there are several. Defaults to
+    /// 127.0.0.1:9092, or to the listeners setting when that is used
     #[arg(long, value_name = "IP:PORT")]
     listen: Option<SocketAddr>,
-    /// Address that clients are told, where it differs from the one listened on
+    /// Address advertised to clients, if different from the listen address
     #[arg(long, value_name = "HOST:PORT", value_parser = host_and_port)]
     advertise: Option<(String, u16)>,
-    /// Address of /livez, /readyz and /metrics; without it there are none
+    /// Address for /livez, /readyz and /metrics. Disabled by default
     #[arg(long, value_name = "IP:PORT")]
     admin_listen: Option<SocketAddr>,
     /// File with Kafka's broker settings (key=value lines)
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// One of Kafka's broker settings; wins over the file
+    /// Kafka broker setting; overrides the file
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = properties::parse_pair)]
     settings: Vec<(String, String)>,
-    /// A user that a new cluster begins with, as for kafka-storage: 'SCRAM-SHA-512=[name=NAME,password=PASSWORD]'. The same as the
-    /// setting sasl.scram.initial.users
+    /// Initial user of a new cluster, as in kafka-storage:
+    /// 'SCRAM-SHA-512=[name=NAME,password=PASSWORD]'. Equivalent to sasl.scram.initial.users
     #[arg(long, value_name = "USER")]
     add_scram: Vec<String>,
-    /// Join a cluster that exists, never begin a new one: for an empty disk in place of a lost one. The same as
-    /// controller.quorum.found.enable=false; does nothing to a broker that has its metadata
+    /// Join an existing cluster and never bootstrap a new one, e.g. after replacing a lost disk.
+    /// Equivalent to controller.quorum.found.enable=false. No effect if the broker has metadata
     #[arg(long, env = "VLTAVA_JOIN_ONLY", action = ArgAction::SetTrue, value_parser = true_or_false)]
     join_only: bool,
-    /// File with a pod's labels (Kubernetes' downward API): its topology.kubernetes.io/zone is the broker.rack
+    /// Pod labels file (Kubernetes downward API); sets broker.rack from topology.kubernetes.io/zone
     #[arg(long, value_name = "FILE")]
     rack_from: Option<PathBuf>,
 }
@@ -105,7 +106,7 @@ pub(crate) async fn run(args: BrokerArgs) -> anyhow::Result<ExitCode> {
     }
     ::broker::config::check_broker_configs(&settings)?;
     let listed = ::broker::listen_address(&settings).await?;
-    // The first release took neither from the settings, and a data folder belongs to one id.
+    // The first release read neither from the settings, and a data directory is tied to one id.
     let node_id = settings.get("node.id").filter(|_| is_by_settings || listed.is_some());
     let node_id = node_id.and_then(|id| id.trim().parse().ok());
     let config = BrokerConfig {
@@ -143,7 +144,7 @@ fn first_log_dir(settings: &BTreeMap<String, String>) -> anyhow::Result<PathBuf>
     first.map(PathBuf::from).context("no data directory: pass --data-dir, or set log.dirs")
 }
 
-/// A variable that comes from a ConfigMap may be there and empty.
+/// Parses a boolean. A variable from a ConfigMap may be set but empty.
 fn true_or_false(text: &str) -> Result<bool, String> {
     match text.trim() {
         "true" => Ok(true),
@@ -173,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_may_found_a_cluster_unless_it_is_told_to_join() {
+    fn broker_may_bootstrap_cluster_unless_join_only() {
         let parse = |args: &[&str]| {
             let line = [&["broker", "--data-dir", "d"], args].concat();
             Line::try_parse_from(line).map(|line| line.broker.join_only)

@@ -1,10 +1,10 @@
-//! The flags that all tools and workers share: where the cluster is, and how to log in.
+//! Connection and authentication flags shared by all tools and workers.
 
 use ::streams::program::CommandConfig;
 use clap::Args;
 use client::{Client, ClientConfig};
 
-/// Longest wait for a broker that does not answer, so that a wrong address is told soon.
+/// Short enough that a wrong broker address is reported quickly.
 const RETRY_TIMEOUT_MS: u32 = 15_000;
 
 #[derive(Debug, Args)]
@@ -17,7 +17,7 @@ pub(crate) struct ClusterArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct BrokersArgs {
-    /// Addresses of brokers, separated by commas; one that answers is enough
+    /// Comma-separated broker addresses; at least one must be reachable
     #[arg(
         short,
         long,
@@ -31,18 +31,18 @@ pub(crate) struct BrokersArgs {
 }
 
 impl ClusterArgs {
-    /// A client that has not connected yet.
+    /// Creates a client without connecting.
     ///
     /// # Errors
-    /// When the addresses cannot be addresses, or the file of `--command-config` does not work.
+    /// If the addresses or the `--command-config` file are invalid.
     pub(crate) fn client(&self) -> anyhow::Result<Client> {
         self.patient_client(RETRY_TIMEOUT_MS)
     }
 
-    /// The same, which tries for so many milliseconds before it gives up.
+    /// Creates a client with the given retry timeout.
     ///
     /// # Errors
-    /// When the addresses cannot be addresses, or the file of `--command-config` does not work.
+    /// If the addresses or the `--command-config` file are invalid.
     pub(crate) fn patient_client(&self, retry_timeout_ms: u32) -> anyhow::Result<Client> {
         let mut config = ClientConfig::new(&self.brokers.bootstrap).with_client_id("vltava");
         config.retry_timeout_ms = retry_timeout_ms;

@@ -1,4 +1,4 @@
-//! `vltava completions`: what a shell needs to complete commands and flags.
+//! `vltava completions`: generates shell completions.
 
 use std::process::ExitCode;
 

@@ -28,10 +28,10 @@ pub(crate) struct ConnectArgs {
     /// Address of the REST API
     #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:8083")]
     rest_listen: SocketAddr,
-    /// URL at which other workers reach this one; without it the address listened on
+    /// URL at which other workers reach this one. Defaults to the listen address
     #[arg(long, value_name = "URL")]
     advertise_url: Option<String>,
-    /// Workers with the same group share connectors; wins over the file's group.id
+    /// Group of workers that share connectors; overrides group.id in the file
     #[arg(long, value_name = "GROUP")]
     group_id: Option<String>,
     #[command(flatten)]
@@ -39,20 +39,20 @@ pub(crate) struct ConnectArgs {
     /// File with Kafka Connect's worker settings (key=value lines)
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// One of Kafka Connect's worker settings; wins over the file
+    /// Kafka Connect worker setting; overrides the file
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = properties::parse_pair)]
     settings: Vec<(String, String)>,
 }
 
 #[derive(Debug, Args)]
 pub(super) struct FilesArgs {
-    /// Folder in which the file connectors' relative paths start
+    /// Base directory for relative paths in file connectors
     #[arg(long, value_name = "DIR", default_value = ".")]
     files_dir: PathBuf,
 }
 
 impl FilesArgs {
-    /// The folder, after a warning if it restricts nothing.
+    /// Returns the directory, and warns if it does not restrict access.
     pub(super) fn dir(self) -> PathBuf {
         if is_root(&self.files_dir) {
             tracing::warn!(
@@ -87,7 +87,8 @@ pub(crate) async fn run(args: ConnectArgs) -> anyhow::Result<ExitCode> {
     serve(Worker::start(config).await?, &stop).await
 }
 
-/// The security keys of `--command-config`. Its other keys, such as `group.id`, are meant for other clients.
+/// Returns the security keys of `--command-config`. Other keys, such as `group.id`, are for other
+/// clients.
 fn defaults(cluster: &ClusterArgs) -> anyhow::Result<client::Properties> {
     let mut keys = cluster.config.properties()?;
     let is_of_rest = |key: &str| key.starts_with("rest.") || key.starts_with("listeners.https.");
@@ -101,7 +102,6 @@ pub(super) fn log_warnings(file: &WorkerFile) {
     }
 }
 
-/// Lets a worker run until `stop`.
 pub(super) async fn serve(
     worker: WorkerHandle,
     stop: &CancellationToken,
@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_root_is_known_under_any_name() {
+    fn detects_root_directory_under_any_path() {
         assert_eq!(["/", "/usr/..", "."].map(|dir| is_root(dir.as_ref())), [true, true, false]);
     }
 }

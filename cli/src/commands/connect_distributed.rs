@@ -1,4 +1,4 @@
-//! `vltava connect-distributed`: a Connect worker of a group, from Kafka's own file.
+//! `vltava connect-distributed`: runs a distributed worker from Kafka's properties file.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -16,7 +16,7 @@ Examples:
 
 A link to this program named connect-distributed or connect-distributed.sh does the same.";
 
-/// Run a Connect worker of a group from Kafka's worker properties
+/// Run a distributed Connect worker from Kafka's worker properties
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct DistributedArgs {

@@ -1,4 +1,4 @@
-//! `vltava connect-standalone`: a Connect worker without a group, from Kafka's own files.
+//! `vltava connect-standalone`: runs a standalone worker from Kafka's properties files.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -47,7 +47,7 @@ pub(crate) async fn run(args: StandaloneArgs) -> anyhow::Result<ExitCode> {
     serve(worker, &stop).await
 }
 
-/// A mistake in a file is reported without waiting for the brokers.
+/// Creates the connectors. Reports invalid files without waiting for the brokers.
 async fn create(herder: &Herder, connectors: &[ConnectorFile]) -> anyhow::Result<()> {
     connectors.iter().try_for_each(|connector| connector.check(herder))?;
     herder.ready().await?;

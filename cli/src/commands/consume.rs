@@ -1,4 +1,4 @@
-//! `vltava consume`: records as lines of standard output.
+//! `vltava consume`: prints records to standard output.
 
 use std::collections::BTreeMap;
 use std::io::{self, IsTerminal, Write};
@@ -17,7 +17,7 @@ use super::cluster::ClusterArgs;
 use crate::format::Format;
 use crate::{output, shutdown, visible};
 
-/// Longest wait in one poll, so that a signal is heard.
+/// Poll timeout, kept short so that signals are handled promptly.
 const POLL: Duration = Duration::from_millis(250);
 
 const EXAMPLES: &str = "Examples:
@@ -26,7 +26,7 @@ const EXAMPLES: &str = "Examples:
   vltava consume word-counts --from-beginning --keys --value-format long
   vltava consume lines --group readers --max 10          join a group and commit offsets";
 
-/// Read records, one a line of standard output
+/// Print records to standard output, one per line
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct ConsumeArgs {
@@ -35,25 +35,25 @@ pub(crate) struct ConsumeArgs {
     topics: Vec<String>,
     #[command(flatten)]
     cluster: ClusterArgs,
-    /// Read as member of this group, which keeps offsets
+    /// Consumer group to join and commit offsets for
     #[arg(short, long, value_name = "GROUP")]
     group: Option<String>,
-    /// Begin with the oldest record, where the group has no offset yet
+    /// Start from the earliest record if there is no committed offset
     #[arg(long)]
     from_beginning: bool,
-    /// End after so many records
+    /// Exit after this many records
     #[arg(short = 'n', long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     max: Option<u64>,
-    /// End once all records that were there at the start are read
+    /// Exit after reading all records that existed at startup
     #[arg(short, long, conflicts_with = "group")]
     exit: bool,
-    /// End when no record came for so long
+    /// Exit if no record arrives within this time
     #[arg(long, value_name = "MILLISECONDS")]
     timeout_ms: Option<u64>,
-    /// Write keys too
+    /// Also print keys
     #[arg(short, long)]
     keys: bool,
-    /// What is written between key and value
+    /// Separator between key and value
     #[arg(long, value_name = "TEXT", default_value = "\t", hide_default_value = true)]
     separator: String,
     /// Type of keys
@@ -83,13 +83,13 @@ pub(crate) async fn run(args: ConsumeArgs) -> anyhow::Result<ExitCode> {
         None => assign_all(&client, &consumer, &args).await?,
     };
     let read = read(&args, &consumer, ends, &stop).await;
-    // The group learns of the departure even when the reading failed.
+    // Leave the group even if reading failed.
     consumer.close().await;
     read?;
     Ok(ExitCode::SUCCESS)
 }
 
-/// Takes every partition, and returns where each ended when asked to stop there.
+/// Assigns all partitions. Returns their end offsets if `--exit` is set.
 async fn assign_all(
     client: &Client,
     consumer: &Consumer,
@@ -109,7 +109,7 @@ async fn assign_all(
         return Ok(BTreeMap::new());
     }
     if !args.from_beginning {
-        // Nothing that is there now is to be read.
+        // No existing records are to be read.
         return Ok(BTreeMap::new());
     }
     let ask = |spec| partitions.iter().map(|p| (p.clone(), spec)).collect::<Vec<_>>();
@@ -146,7 +146,7 @@ async fn read(
             {
                 break;
             }
-            // The last record before the end may be one that no reader is shown, such as a transaction's marker.
+            // The last record may be hidden from consumers, such as a transaction marker.
             pass_markers(consumer, &mut ends);
             continue;
         }
@@ -194,7 +194,7 @@ fn write(args: &ConsumeArgs, records: &[ConsumerRecord]) -> anyhow::Result<()> {
     let is_terminal = io::stdout().is_terminal();
     let shown = |format: Format, part: Option<&Bytes>| {
         let text = format.decode(part.map(AsRef::as_ref));
-        // A file or another program gets what the record has; a terminal would carry out what is in it.
+        // Escape only for a terminal, which would interpret control sequences.
         if is_terminal { visible::record(&text).into_owned() } else { text }
     };
     let mut out = output::stdout();

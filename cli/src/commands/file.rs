@@ -1,4 +1,4 @@
-//! `vltava file`: text files where there is no shell, as in a pod of the image.
+//! `vltava file`: file access in containers without a shell.
 
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -13,7 +13,7 @@ Examples:
   kubectl exec -i demo-0 -- /vltava file append /var/lib/vltava/files/lines.txt < lines.txt
   kubectl exec demo-0 -- /vltava file cat /var/lib/vltava/files/counts.txt";
 
-/// Read or append to a file where there is no shell
+/// Read or append to a file in a container without a shell
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct FileArgs {
@@ -23,7 +23,7 @@ pub(crate) struct FileArgs {
 
 #[derive(Debug, Subcommand)]
 enum FileCommand {
-    /// Append standard input to a file, which is made with its folders if it is not there
+    /// Append standard input to a file, creating it and its parent directories if needed
     Append {
         /// The file
         path: PathBuf,

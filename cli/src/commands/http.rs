@@ -1,4 +1,4 @@
-//! `vltava http`: one request to an admin port, a Connect worker or a registry, where there is no `curl`.
+//! `vltava http`: a minimal `curl` substitute for admin ports, Connect and the registry.
 
 use std::io::{Read as _, Write as _};
 use std::path::PathBuf;
@@ -18,22 +18,22 @@ Examples:
   kubectl exec demo-connect-0 -- /vltava http https://localhost:8083/connectors
   vltava http -X POST --data - http://127.0.0.1:8081/subjects/lines-value/versions < schema.json";
 
-/// Send an HTTP request with a client's certificate, and print the answer
+/// Send an HTTP request with a client certificate and print the response
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct HttpArgs {
-    /// Where to send it
+    /// Request URL
     url: Url,
-    /// Its method
+    /// HTTP method
     #[arg(short = 'X', long, default_value = "GET", value_name = "METHOD", value_parser = method)]
     request: Method,
-    /// Its body, in JSON; `-` reads standard input
+    /// JSON request body; `-` reads standard input
     #[arg(short, long, value_name = "JSON")]
     data: Option<String>,
-    /// Longest wait for the answer
+    /// Maximum time to wait for the response
     #[arg(long, default_value_t = 90, value_name = "SECONDS")]
     max_time: u64,
-    /// File with Kafka's client settings, of which those that begin with ssl. are used
+    /// Kafka client properties file; only the ssl.* settings are used
     #[arg(long, env = "VLTAVA_COMMAND_CONFIG", value_name = "FILE")]
     command_config: Option<PathBuf>,
 }
@@ -41,7 +41,7 @@ pub(crate) struct HttpArgs {
 pub(crate) async fn run(args: HttpArgs) -> anyhow::Result<ExitCode> {
     let keys = args.command_config.as_deref().map(properties::read).transpose()?;
     let client = transport::http::client(&keys.unwrap_or_default())?;
-    // A redirect would show the certificate to a server that the user has not named.
+    // A redirect would present the certificate to a server that the user did not specify.
     let client = client
         .redirect(redirect::Policy::none())
         .timeout(Duration::from_secs(args.max_time))

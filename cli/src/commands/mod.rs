@@ -1,4 +1,4 @@
-//! One file a command: its flags, its help, what it does.
+//! One module per command, with its flags, help and implementation.
 
 pub(crate) mod app;
 pub(crate) mod broker;
@@ -31,7 +31,7 @@ use crate::console::Console;
 /// Runs the command.
 ///
 /// # Errors
-/// One clear sentence; the process then ends with exit code 1.
+/// If the command fails. The process prints the error and exits with code 1.
 pub(crate) async fn run(command: Command, console: &Console) -> anyhow::Result<ExitCode> {
     match command {
         Command::Init(args) => init::run(&args),

@@ -1,4 +1,4 @@
-//! `vltava operator`: brings objects of a Kubernetes cluster to what they describe.
+//! `vltava operator`: reconciles custom resources in a Kubernetes cluster.
 
 use std::process::ExitCode;
 
@@ -15,7 +15,7 @@ It runs in the pod that the Helm chart installs: helm install vltava charts/vlta
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct OperatorArgs {
-    /// Only objects of this namespace; without it all
+    /// Namespace to watch. Defaults to all namespaces
     #[arg(short, long, env = "WATCH_NAMESPACE", value_name = "NS")]
     namespace: Option<String>,
 }

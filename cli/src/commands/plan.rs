@@ -1,4 +1,4 @@
-//! `vltava plan`: what applying files would change.
+//! `vltava plan`: previews the changes from applying manifests.
 
 use std::io::Write as _;
 use std::path::PathBuf;
@@ -9,9 +9,9 @@ use clap::Args;
 use super::cluster::ClusterArgs;
 use crate::up::preview;
 
-/// Something would be made or changed.
+/// Exit code if a resource would be created or changed.
 const CHANGES: u8 = 3;
-/// Something would be refused.
+/// Exit code if a resource would be rejected.
 const REFUSED: u8 = 4;
 
 const EXAMPLES: &str = "Examples:
@@ -27,7 +27,7 @@ Exit codes: 0 no changes; 3 something would change; 4 something would be rejecte
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct PlanArgs {
-    /// Folder or file with objects; may be given several times
+    /// Manifest file or directory; may be repeated
     #[arg(short, long = "file", value_name = "DIR|FILE", required = true)]
     files: Vec<PathBuf>,
     #[command(flatten)]
@@ -35,7 +35,7 @@ pub(crate) struct PlanArgs {
     /// Compare with Kubernetes instead of a Kafka cluster
     #[arg(short, long, conflicts_with = "bootstrap")]
     kubernetes: bool,
-    /// Namespace of objects whose files name none; default: that of the kubeconfig
+    /// Namespace for resources that specify none. Defaults to the kubeconfig's
     #[arg(short, long, requires = "kubernetes")]
     namespace: Option<String>,
 }

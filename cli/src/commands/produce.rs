@@ -1,4 +1,4 @@
-//! `vltava produce`: lines of standard input become records.
+//! `vltava produce`: produces records from standard input.
 
 use std::process::ExitCode;
 
@@ -11,9 +11,8 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use super::cluster::ClusterArgs;
 use crate::format::Format;
 
-/// Records that may be on their way before the oldest is waited for.
+/// Maximum number of unacknowledged records.
 const MAX_IN_FLIGHT: usize = 10_000;
-/// Longest line that is read.
 const MAX_LINE_BYTES: usize = 64 << 20;
 
 const EXAMPLES: &str = "Examples:
@@ -21,7 +20,7 @@ const EXAMPLES: &str = "Examples:
   echo 'alice:42' | vltava produce visits -k : --value-format long
   seq 1000 | vltava produce numbers --compression zstd";
 
-/// Write records, one a line of standard input
+/// Produce records from standard input, one per line
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct ProduceArgs {
@@ -29,7 +28,7 @@ pub(crate) struct ProduceArgs {
     topic: String,
     #[command(flatten)]
     cluster: ClusterArgs,
-    /// What stands between key and value; without it records have no key
+    /// Separator between key and value. By default records have no key
     #[arg(short, long, value_name = "TEXT")]
     key_separator: Option<String>,
     /// Type of keys
@@ -38,7 +37,7 @@ pub(crate) struct ProduceArgs {
     /// Type of values
     #[arg(long, value_enum, default_value = "string", value_name = "FORMAT")]
     value_format: Format,
-    /// Write to this partition; without it the key decides
+    /// Partition to write to. By default it is chosen by key
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(0..))]
     partition: Option<i32>,
     /// Compression of record batches
@@ -104,7 +103,7 @@ async fn arrived(delivery: Option<Delivery>, topic: &str) -> anyhow::Result<()> 
     Ok(())
 }
 
-/// The line without its ending.
+/// Strips the line ending.
 fn text(line: &[u8]) -> &[u8] {
     let line = line.strip_suffix(b"\n").unwrap_or(line);
     line.strip_suffix(b"\r").unwrap_or(line)
@@ -136,7 +135,7 @@ fn split<'a>(
     }
 }
 
-/// Text is passed on byte by byte, so that what is no UTF-8 arrives as it was.
+/// Encodes a key or value. Strings pass through unchanged, which preserves invalid UTF-8.
 fn typed(part: &[u8], format: Format) -> anyhow::Result<Bytes> {
     match format {
         Format::String => Ok(Bytes::copy_from_slice(part)),
@@ -158,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn line_endings_are_no_part_of_a_record() {
+    fn strips_line_endings() {
         assert_eq!(text(b"a\r\n"), b"a");
         assert_eq!(text(b"a"), b"a");
         assert_eq!(text(b"\n"), b"");

@@ -23,19 +23,19 @@ pub(crate) struct RegistryArgs {
     /// Address of the REST API
     #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:8081")]
     listen: SocketAddr,
-    /// URL at which other instances reach this one; without it the address listened on
+    /// URL at which other instances reach this one. Defaults to the listen address
     #[arg(long, value_name = "URL")]
     advertise_url: Option<String>,
-    /// Topic that keeps the schemas
+    /// Topic that stores the schemas
     #[arg(long, value_name = "TOPIC", default_value = "_schemas")]
     topic: String,
-    /// Replicas of the topic if it has to be made; without it 3, or as many as there are brokers
+    /// Replication factor used to create the topic. Defaults to 3, or the broker count if lower
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replication_factor: Option<i16>,
-    /// Group in which the instances elect the one that writes
+    /// Group used for leader election
     #[arg(long, value_name = "GROUP", default_value = "schema-registry")]
     group_id: String,
-    /// Compatibility level that counts until one is set with PUT /config
+    /// Default compatibility level until one is set with PUT /config
     #[arg(long, value_name = "LEVEL", default_value = "BACKWARD")]
     compatibility: String,
 }

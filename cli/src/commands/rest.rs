@@ -1,9 +1,10 @@
 //! `vltava rest`: one instance of the REST proxy in the foreground.
 //!
-//! For whoever runs it in a pod: `/livez`, `/readyz` and `/metrics` are on the port of `--listen`, also without TLS. The file of
-//! `--command-config` has the keys that a registry has: those of a client, `rest.*` and `listeners.https.ssl.*`. With logins, requests
-//! run as their callers on `rest.sasl.bootstrap.servers`, and the proxy's own user needs no right. A consumer instance lives in one
-//! process, which `--advertise-url` names.
+//! `/livez`, `/readyz` and `/metrics` are served on the `--listen` port and do not require TLS.
+//! `--command-config` takes the same keys as for the registry: client settings, `rest.*` and
+//! `listeners.https.ssl.*`. With authentication, requests run as their callers against
+//! `rest.sasl.bootstrap.servers`, so the proxy's user needs no ACLs. A consumer instance is local
+//! to the process identified by `--advertise-url`.
 
 use std::net::SocketAddr;
 use std::process::ExitCode;
@@ -25,7 +26,7 @@ A flag wins over the key of the same meaning in the file of --command-config.";
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct RestArgs {
-    /// Addresses of brokers, separated by commas; without it `bootstrap.servers`, or 127.0.0.1:9092
+    /// Comma-separated broker addresses. Defaults to `bootstrap.servers`, or 127.0.0.1:9092
     #[arg(
         short,
         long,
@@ -36,13 +37,14 @@ pub(crate) struct RestArgs {
     bootstrap: Option<String>,
     #[command(flatten)]
     config: CommandConfig,
-    /// Address of the API; without it `listeners`, or 127.0.0.1:8082
+    /// Address of the API. Defaults to `listeners`, or 127.0.0.1:8082
     #[arg(long, value_name = "IP:PORT")]
     listen: Option<SocketAddr>,
-    /// URL at which clients reach this instance; without it `advertised.listeners`, or the host that a request names
+    /// URL at which clients reach this instance. Defaults to `advertised.listeners`, or the
+    /// request's host
     #[arg(long, value_name = "URL")]
     advertise_url: Option<String>,
-    /// URLs of the schema registry, separated by commas; without it `schema.registry.url`
+    /// Comma-separated schema registry URLs. Defaults to `schema.registry.url`
     #[arg(long, value_name = "URL")]
     registry_url: Option<String>,
 }

@@ -34,7 +34,7 @@ pub(crate) struct TopicArgs {
 enum TopicCommand {
     /// List topics
     List {
-        /// Also Kafka's own topics, such as __consumer_offsets and __transaction_state
+        /// Include internal topics such as __consumer_offsets and __transaction_state
         #[arg(long)]
         internal: bool,
     },
@@ -59,16 +59,16 @@ enum TopicCommand {
 struct CreateArgs {
     /// The topic
     topic: String,
-    /// Number of partitions; without it the broker's num.partitions
+    /// Number of partitions. Defaults to the broker's num.partitions
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     partitions: Option<i32>,
-    /// Replicas of each partition; without it the broker's default.replication.factor
+    /// Replication factor. Defaults to the broker's default.replication.factor
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replicas: Option<i16>,
-    /// One of Kafka's topic settings
+    /// Kafka topic setting
     #[arg(short, long = "config", value_name = "KEY=VALUE", value_parser = properties::parse_pair)]
     configs: Vec<(String, String)>,
-    /// Succeed when the topic is already there
+    /// Succeed if the topic already exists
     #[arg(long)]
     if_not_exists: bool,
 }
@@ -80,10 +80,10 @@ struct AlterArgs {
     /// New number of partitions; it can only grow
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     partitions: Option<i32>,
-    /// One of Kafka's topic settings
+    /// Kafka topic setting
     #[arg(short, long = "config", value_name = "KEY=VALUE", value_parser = properties::parse_pair)]
     configs: Vec<(String, String)>,
-    /// A setting that goes back to its default
+    /// Setting to reset to its default
     #[arg(long = "reset", value_name = "KEY")]
     resets: Vec<String>,
 }
@@ -146,7 +146,7 @@ async fn alter(admin: &Admin, args: AlterArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The first refusal as an error.
+/// Reports the results and returns the first error.
 fn report(results: Vec<(String, Result<(), ApiError>)>, verb: &str) -> anyhow::Result<()> {
     for (topic, result) in results {
         result.with_context(|| format!("cannot {verb} topic '{topic}'"))?;
@@ -195,7 +195,7 @@ async fn describe(admin: &Admin, topic: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// First and next offset by partition.
+/// Returns each partition's start and end offset.
 async fn offsets(
     admin: &Admin,
     topic: &str,

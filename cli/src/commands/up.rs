@@ -1,4 +1,4 @@
-//! `vltava up`: a broker, a Connect worker and a Streams worker in one process, kept as files describe them.
+//! `vltava up`: runs a broker, Connect and Streams in one process, reconciled from manifests.
 
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -28,37 +28,38 @@ Exit codes: 0 stopped by a signal, or finished (--once); 1 something failed, or 
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct UpArgs {
-    /// Folder or file with objects; may be given several times
+    /// Manifest file or directory; may be repeated
     #[arg(short, long = "file", value_name = "DIR|FILE")]
     files: Vec<PathBuf>,
-    /// Where topics, offsets and state are kept
+    /// Directory for topics, offsets and state
     #[arg(long, value_name = "DIR", default_value = "./vltava-data", conflicts_with = "ephemeral")]
     data_dir: PathBuf,
-    /// Keep everything in a temporary folder that is removed at the end
+    /// Store data in a temporary directory that is removed on exit
     #[arg(long)]
     ephemeral: bool,
-    /// Stop when the input is used up and every result is written
+    /// Exit once all input is processed and all results are written
     #[arg(long, requires = "files")]
     once: bool,
-    /// How many brokers; they replicate each other's records, each in a folder of its own
+    /// Number of brokers in the cluster, each with a separate data directory
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=i64::from(up::MAX_BROKERS)))]
     brokers: u16,
     /// Address to listen on
     #[arg(long, value_name = "IP", default_value = "127.0.0.1", help_heading = "Addresses")]
     bind: IpAddr,
-    /// Port of the broker, and of the first one of several; 0 takes free ones
+    /// Port of the first broker; 0 picks free ports
     #[arg(long, value_name = "PORT", default_value_t = 9092, help_heading = "Addresses")]
     kafka_port: u16,
-    /// Port of Connect's REST API; 0 takes a free one
+    /// Port of the Connect REST API; 0 picks a free port
     #[arg(long, value_name = "PORT", default_value_t = 8083, help_heading = "Addresses")]
     connect_port: u16,
-    /// Port of the schema registry, if the files have one; 0 takes a free one
+    /// Port of the schema registry, if one is defined; 0 picks a free port
     #[arg(long, value_name = "PORT", default_value_t = crds::schema_registry::PORT, help_heading = "Addresses")]
     registry_port: u16,
-    /// Port of the REST proxy; 0 takes a free one. Without it 8082, if that is free and the build has the proxy
+    /// Port of the REST proxy; 0 picks a free port. Defaults to 8082 if it is free and the build
+    /// includes the proxy
     #[arg(long, value_name = "PORT", help_heading = "Addresses")]
     rest_port: Option<u16>,
-    /// Port of the broker's probes and metrics; without it there are none
+    /// Port for the broker's probes and metrics. Disabled by default
     #[arg(long, value_name = "PORT", help_heading = "Addresses")]
     admin_port: Option<u16>,
 }

@@ -1,4 +1,4 @@
-//! `vltava verify`: whether a cluster keeps what it acknowledges.
+//! `vltava verify`: checks that a cluster retains acknowledged records.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io::Write as _;
@@ -16,13 +16,13 @@ use tokio::sync::mpsc;
 use super::cluster::ClusterArgs;
 use crate::shutdown;
 
-/// Records that may be without an answer before writing waits.
+/// Maximum number of unacknowledged records.
 const MAX_IN_FLIGHT: usize = 10_000;
-/// The cluster may be in trouble on purpose: as long as a delivery may take.
+/// Matches the delivery timeout, because the cluster may be under fault injection.
 const RETRY_TIMEOUT_MS: u32 = 120_000;
-/// Keys, so that every partition gets some.
+/// Number of distinct keys, to spread records over the partitions.
 const KEYS: u64 = 101;
-/// Reading ends when nothing has come for so long, although more should be there.
+/// Idle timeout while expected records are still missing.
 const READ_PATIENCE: Duration = Duration::from_secs(60);
 
 const EXAMPLES: &str = "Examples:
@@ -37,17 +37,17 @@ Exit codes: 0 success; 1 a record was lost, duplicated, out of order or not ackn
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct VerifyArgs {
-    /// The topic; records that others write to it are not looked at
+    /// Topic to use; records from other producers are ignored
     topic: String,
     #[command(flatten)]
     cluster: ClusterArgs,
     /// How long to write; a signal ends it earlier
     #[arg(long, value_name = "SECONDS", default_value_t = 30)]
     seconds: u64,
-    /// Records a second
+    /// Records per second
     #[arg(long, value_name = "N", default_value_t = 500, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     rate: u64,
-    /// Create the topic with so many partitions, if it is missing
+    /// Create the topic with this many partitions if it does not exist
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     create_partitions: Option<i32>,
 }
@@ -58,7 +58,7 @@ pub(crate) async fn run(args: VerifyArgs) -> anyhow::Result<ExitCode> {
     if let Some(partitions) = args.create_partitions {
         create(&client, &args.topic, partitions).await?;
     }
-    // Another run's records in the same topic are recognised by this.
+    // Distinguishes this run's records from others in the topic.
     let run = format!("{:016x}", fastrand::u64(..));
     let written = write(&client, &args, &run, &stop).await?;
     let read = read(&client, &args.topic, &run).await?;
@@ -78,7 +78,6 @@ async fn create(client: &Client, topic: &str, partitions: i32) -> anyhow::Result
     Ok(())
 }
 
-/// What became of the writes.
 #[derive(Debug, Default)]
 struct Written {
     sent: u64,
@@ -88,7 +87,6 @@ struct Written {
     longest_gap: Duration,
 }
 
-/// One record's result.
 type Outcome = (u64, Result<(i32, i64), String>);
 
 async fn write(
@@ -129,7 +127,7 @@ async fn write(
                 let (number, outcomes) = (sent, outcomes.clone());
                 tokio::spawn(async move {
                     let at = delivery.await.map(|at| (at.partition, at.offset));
-                    // The collector goes last.
+                    // The collector outlives the senders.
                     outcomes.send((number, at.map_err(|e| e.to_string()))).await.ok();
                 });
             }
@@ -193,7 +191,6 @@ async fn ends(client: &Client, partitions: &[TopicPartition]) -> anyhow::Result<
     Ok(ends)
 }
 
-/// The verdict.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Report {
     sent: u64,
@@ -214,7 +211,7 @@ impl Report {
             let mut last: HashMap<u64, u64> = HashMap::new();
             for (_, number) in records {
                 *times.entry(*number).or_default() += 1;
-                // Order is promised for what goes to one partition, and so for a key.
+                // Order is guaranteed per partition, and therefore per key.
                 let before = last.insert(number % KEYS, *number);
                 out_of_order += usize::from(before.is_some_and(|before| before > *number));
             }
@@ -274,7 +271,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_kind_of_damage_is_seen() {
+    fn detects_each_kind_of_violation() {
         let written = |acknowledged: &[u64]| Written {
             sent: 5,
             acknowledged: acknowledged.iter().map(|n| (*n, (0, 0))).collect(),

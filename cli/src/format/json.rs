@@ -1,12 +1,12 @@
-//! JSON without blanks, its numbers as they were written: no type of Rust holds every number that JSON may have.
+//! JSON compaction that preserves numbers verbatim, since no Rust type can hold them all.
 
 use serde::de::IgnoredAny;
 use serde_json::{Error, Value};
 
-/// `text` on one line; escapes in strings that need none become characters.
+/// Compacts `text` to one line and decodes unnecessary string escapes.
 ///
 /// # Errors
-/// It is not JSON.
+/// If `text` is not valid JSON.
 pub(super) fn compact(text: &str) -> Result<String, Error> {
     serde_json::from_str::<IgnoredAny>(text)?;
     let mut out = String::with_capacity(text.len());
@@ -24,7 +24,7 @@ pub(super) fn compact(text: &str) -> Result<String, Error> {
     Ok(out)
 }
 
-/// Where the string ends that `text` begins with.
+/// Returns the end of the string literal at the start of `text`.
 fn string_end(text: &str) -> usize {
     let mut escaped = false;
     let quote = text.char_indices().skip(1).find(|(_, c)| {
@@ -40,20 +40,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_stay_as_they_are() {
+    fn preserves_numbers() {
         for number in ["9223372036854775808", "23958446825181076828", "-0.10", "1e2", "7E+999"] {
             assert_eq!(compact(&format!("[ {number} ]")).unwrap(), format!("[{number}]"));
         }
     }
 
     #[test]
-    fn blanks_go_except_in_strings() {
+    fn removes_whitespace_outside_strings() {
         let text = "{ \"a \\\" b\" :\t[ true,\r\n null ], \"\\u00e9\\\\\": \"\\n\" }";
         assert_eq!(compact(text).unwrap(), "{\"a \\\" b\":[true,null],\"é\\\\\":\"\\n\"}");
     }
 
     #[test]
-    fn what_is_no_json_is_refused() {
+    fn rejects_invalid_json() {
         for text in ["", "{", "[1,]", "01", "1 2", "\"a", "\"\\ud800\"", "NaN"] {
             assert!(compact(text).is_err(), "{text}");
         }

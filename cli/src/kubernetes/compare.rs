@@ -1,4 +1,4 @@
-//! An object as it is beside what a dry run made of the files' one. Pure.
+//! Compares a live object with its dry-run result, without I/O.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 
 use crate::up::preview::Outcome;
 
-/// What applying it would do; what the API server and the operator warn of comes last.
+/// Returns the effect of applying an object, followed by API server and operator warnings.
 pub(super) fn outcome(live: Option<&Json>, after: &Json, warnings: Vec<String>) -> Outcome {
     let mut lines = Vec::new();
     match live {
@@ -23,7 +23,7 @@ pub(super) fn outcome(live: Option<&Json>, after: &Json, warnings: Vec<String>) 
     }
 }
 
-/// A line for each leaf that differs: `config.num.io.threads: 8 -> 16`.
+/// Adds a line for each changed leaf: `config.num.io.threads: 8 -> 16`.
 fn changes(path: &str, before: &Json, after: &Json, lines: &mut Vec<String>) {
     if before == after {
         return;
@@ -53,7 +53,7 @@ fn line(path: &str, before: &Json, after: &Json) -> String {
     }
 }
 
-/// A value for people, who may share what they see: secrets of a configuration are hidden.
+/// Formats a value for display. Secrets are redacted because users may share the output.
 fn shown(path: &str, value: &Json) -> String {
     let text = match value {
         Json::String(text) => text.clone(),
@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_edit_is_told_leaf_by_leaf_and_warnings_last() {
+    fn lists_changed_fields_then_warnings() {
         let live = json!({"spec": {"brokers": {"replicas": 3}, "config": {"a": "1", "b": "2"}}});
         let after = json!({"spec": {"brokers": {"replicas": 5}, "config": {"a": "1", "c": "3"}}});
         let warnings = vec!["brokers 3, 4 would be added".to_owned()];
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn secrets_are_hidden_and_their_changes_are_not() {
+    fn redacts_secrets_but_reports_their_changes() {
         let spec = |password: Json, url: &str| {
             let config = json!({"db.password": password, "db.url": url, "db.pwd": "${env:PWD}"});
             json!({"spec": {"class": "Jdbc", "config": config}})
@@ -107,14 +107,14 @@ mod tests {
     }
 
     #[test]
-    fn the_same_spec_is_no_change_whatever_the_status_says() {
+    fn ignores_status_when_spec_is_unchanged() {
         let live = json!({"spec": {"a": 1}, "status": {"ready": true}});
         let after = json!({"spec": {"a": 1}});
         assert_eq!(outcome(Some(&live), &after, vec!["deprecated".to_owned()]), Outcome::Same);
     }
 
     #[test]
-    fn a_new_object_shows_what_it_will_be() {
+    fn shows_spec_of_new_object() {
         let after = json!({"spec": {"partitions": 3, "config": {}}});
         assert_eq!(
             outcome(None, &after, Vec::new()),

@@ -1,4 +1,4 @@
-//! Documents of files, as objects for an API server.
+//! Parses manifests into Kubernetes objects.
 
 use std::fmt;
 use std::path::Path;
@@ -10,15 +10,14 @@ use serde_json::Value as Json;
 use crate::objects::objects;
 use crate::yaml::{Node, documents, from_node};
 
-/// An object that a file describes.
 #[derive(Debug)]
 pub(super) struct Document {
-    /// `file:line` of its beginning.
+    /// Start of the document, as `file:line`.
     pub(super) place: String,
     pub(super) kind: String,
     pub(super) name: String,
     pub(super) namespace: Option<String>,
-    /// How the API server calls its kind; `None` if it is not one of ours.
+    /// The API resource, or `None` if the kind is not Vltava's.
     pub(super) resource: Option<ApiResource>,
     pub(super) json: Json,
 }
@@ -29,7 +28,7 @@ impl fmt::Display for Document {
     }
 }
 
-/// Reads each object alone; a document that is none is a sentence that says why.
+/// Parses each document independently. An invalid document yields an error message.
 pub(super) fn read(path: &Path, text: &str) -> Vec<Result<Document, String>> {
     let mut all = Vec::new();
     for document in documents(text) {
@@ -87,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_kind_of_ours_is_known_to_the_plan() {
+    fn plan_supports_every_vltava_kind() {
         for definition in crds::all() {
             let names = definition.spec.names;
             let resource = resource(&names.kind).expect("a resource");

@@ -1,8 +1,8 @@
-//! What applying files would change on Kubernetes, without changing it.
+//! Previews the changes from applying manifests to Kubernetes.
 //!
-//! The API server itself is asked, by a dry run of each object: so its own checks speak, and the operator's warnings say
-//! what an edit of a Cluster restarts and moves. [`document`] reads the files, [`server`] asks, [`compare`] tells what differs
-//! (pure).
+//! Each object goes through a server-side dry run, which applies the API server's validation and
+//! returns the operator's warnings about restarts and partition moves. [`document`] reads the
+//! files, [`server`] sends the requests and [`compare`] computes the diff.
 
 mod compare;
 mod document;
@@ -15,10 +15,10 @@ use kube::{Client, Config};
 
 use crate::up::preview::{Files, Outcome, Report};
 
-/// Compares files with what Kubernetes has, in `namespace` where a document names none.
+/// Compares manifests with the live objects. `namespace` is the default namespace.
 ///
 /// # Errors
-/// If a file that is named cannot be read, or the API server does not answer.
+/// If a file cannot be read or the API server is unreachable.
 pub(crate) async fn preview(
     files: &[PathBuf],
     namespace: Option<String>,

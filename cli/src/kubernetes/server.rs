@@ -1,4 +1,4 @@
-//! Asks the API server what it would make of an object.
+//! Dry-run requests to the API server.
 
 use anyhow::Context as _;
 use axum::http;
@@ -9,10 +9,9 @@ use kube::core::Request;
 use kube::core::request::Error;
 use serde_json::Value as Json;
 
-/// A request that kube has built, or why it could not.
 type Built = Result<http::Request<Vec<u8>>, Error>;
 
-/// Where an object is, or would be.
+/// API location of an object, which may not exist yet.
 pub(super) struct Place<'a> {
     pub(super) client: &'a Client,
     pub(super) resource: &'a ApiResource,
@@ -20,32 +19,32 @@ pub(super) struct Place<'a> {
     pub(super) name: &'a str,
 }
 
-/// What a dry run came to.
+/// Result of a dry run.
 #[derive(Debug)]
 pub(super) enum Reply {
     Accepted {
-        /// With every default filled in.
+        /// The object with defaults applied.
         object: Json,
-        /// What else the API server and the operator have to say.
+        /// Warnings from the API server and the operator.
         warnings: Vec<String>,
     },
     Refused(String),
 }
 
 impl Place<'_> {
-    /// The object as it is.
+    /// Fetches the live object.
     pub(super) async fn get(&self) -> anyhow::Result<Option<Json>> {
         let request = self.request().get(self.name, &GetParams::default());
         let (code, _, body) = self.send(request).await?;
         match code {
             200 => Ok(Some(body)),
-            // Of an API server that does not know the kind too: creating it will say so.
+            // Also returned for an unknown kind, which the create request will report.
             404 => Ok(None),
             _ => anyhow::bail!("{}", message(&body, code)),
         }
     }
 
-    /// Makes the object, or puts the described spec in the place of that of `live`, all but for writing it down.
+    /// Dry-runs creating the object, or replacing the spec of `live`.
     pub(super) async fn dry_run(
         &self,
         described: &Json,
@@ -77,7 +76,7 @@ impl Place<'_> {
         Request::new(DynamicObject::url_path(self.resource, Some(self.namespace)))
     }
 
-    /// Status code, warnings and body of the answer.
+    /// Sends a request and returns the status code, warnings and body.
     async fn send(&self, request: Built) -> anyhow::Result<(u16, Vec<String>, Json)> {
         let request = request.context("cannot build the API server request")?.map(Body::from);
         let answer = self.client.send(request).await.context("the API server does not answer")?;
@@ -98,7 +97,7 @@ fn message(status: &Json, code: u16) -> String {
     }
 }
 
-/// The text of a Warning header, as `299 - "text"` (RFC 7234, section 5.5).
+/// Extracts the text from a Warning header, `299 - "text"` (RFC 7234, section 5.5).
 fn warning(header: &str) -> Option<String> {
     let quoted = header.split_once('"')?.1;
     let (mut text, mut escaped) = (String::new(), false);
@@ -120,7 +119,7 @@ mod tests {
     use super::warning;
 
     #[test]
-    fn a_warning_is_what_stands_in_quotes() {
+    fn extracts_quoted_warning_text() {
         assert_eq!(warning(r#"299 - "brokers restart""#).as_deref(), Some("brokers restart"));
         assert_eq!(
             warning(r#"299 - "unknown field \"spec.x\"""#).as_deref(),

@@ -1,4 +1,4 @@
-//! One JSON object a line: `{"timestamp":…,"level":…,"target":…,"message":…,<fields>}`.
+//! JSON lines log format: `{"timestamp":…,"level":…,"target":…,"message":…,<fields>}`.
 
 use std::fmt;
 
@@ -10,7 +10,6 @@ use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
 use tracing_subscriber::registry::LookupSpan;
 
-/// The format's writer.
 #[derive(Debug)]
 pub(super) struct JsonLines;
 

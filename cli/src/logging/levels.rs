@@ -7,7 +7,7 @@ use tracing_subscriber::layer::{Layer, SubscriberExt as _};
 use tracing_subscriber::reload::Handle;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
-/// Starts logging with `subscriber`, whose `filter` logs what `directives` say.
+/// Installs `subscriber`, whose `filter` was built from `directives`.
 pub(super) fn init<S, L>(subscriber: S, filter: Handle<EnvFilter, L>, directives: &str)
 where
     S: Subscriber + Send + Sync + 'static,
@@ -20,7 +20,7 @@ where
     subscriber.with(Targets).init();
 }
 
-/// Notes the target of each message that the process comes to.
+/// Records each log target that the process encounters.
 struct Targets;
 
 impl<S: Subscriber> Layer<S> for Targets {

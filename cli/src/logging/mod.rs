@@ -1,4 +1,4 @@
-//! Logs go to standard error through the [`Console`], so that they never tear the live display of `up`.
+//! Logs go to standard error through the [`Console`], so they do not corrupt the display of `up`.
 
 mod json;
 mod levels;
@@ -11,7 +11,7 @@ use tracing_subscriber::fmt::MakeWriter;
 use crate::args::{LogFormat, LoggingArgs};
 use crate::console::Console;
 
-/// Starts logging: what RUST_LOG says, or else `default_level`.
+/// Initializes logging from RUST_LOG, falling back to `default_level`.
 pub(crate) fn init(args: &LoggingArgs, default_level: &str, console: &Console) {
     let filter =
         EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(default_level));
@@ -32,7 +32,7 @@ pub(crate) fn init(args: &LoggingArgs, default_level: &str, console: &Console) {
     }
 }
 
-/// Makes one [`Line`] an event.
+/// Creates one [`Line`] per event.
 #[derive(Debug, Clone)]
 struct Lines(Console);
 
@@ -44,7 +44,7 @@ impl<'a> MakeWriter<'a> for Lines {
     }
 }
 
-/// Collects one event and hands it to the console whole.
+/// Buffers one event and writes it to the console atomically.
 #[derive(Debug)]
 struct Line {
     console: Console,

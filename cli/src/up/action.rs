@@ -1,5 +1,5 @@
-//! One change that brings what there is nearer to what should be. Planning makes them, [`super::apply`] carries
-//! them out; there is nothing in between, so a plan can be read, compared and tested as data.
+//! Actions that move the actual state towards the desired state. The planner produces them and
+//! [`super::apply`] executes them, so a plan can be inspected and tested as data.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -8,7 +8,7 @@ use crds::{ConnectorState, SchemaRegistryConfig};
 
 use super::reconcile::streams_app::DesiredApp;
 
-/// A change. Names are Kafka's for topics and the objects' for the rest.
+/// A planned change. Topics are identified by Kafka name, everything else by object name.
 #[derive(Debug, Clone)]
 pub(crate) enum Action {
     /// Stops everything and starts it again with these broker and worker settings.
@@ -33,7 +33,7 @@ pub(crate) enum Action {
     DeleteTopic {
         topic: String,
     },
-    /// A registry that runs is stopped first.
+    /// Starts the registry, stopping a running one first.
     StartRegistry {
         name: String,
         config: SchemaRegistryConfig,
@@ -64,12 +64,11 @@ impl Action {
         matches!(self, Self::Restart { .. })
     }
 
-    /// Whether connectors can be configured only after it.
+    /// Returns whether the action must run before connectors are configured.
     pub(crate) fn precedes_connectors(&self) -> bool {
         matches!(self, Self::Restart { .. } | Self::StartRegistry { .. })
     }
 
-    /// Whether it removes what an object described.
     pub(crate) fn is_removal(&self) -> bool {
         matches!(
             self,
@@ -80,7 +79,7 @@ impl Action {
         )
     }
 
-    /// Whether a topic or connector is configured as its object asks once this is done.
+    /// Returns whether the action leaves a topic or connector configured as specified.
     pub(crate) fn configures(&self) -> bool {
         matches!(
             self,
@@ -90,7 +89,6 @@ impl Action {
 }
 
 impl fmt::Display for Action {
-    /// What a reader of the log sees.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Restart { .. } => write!(f, "restart with new settings"),
@@ -124,7 +122,7 @@ impl fmt::Display for Action {
     }
 }
 
-/// What planning says of one object: what to do now, and how it is doing.
+/// Planned actions and status of one object.
 #[derive(Debug)]
 pub(crate) struct Step {
     pub(crate) actions: Vec<Action>,
@@ -136,7 +134,7 @@ impl Step {
         Self { actions: Vec::new(), status }
     }
 
-    /// `action`, and until it is done the object is being worked on.
+    /// Creates a step that runs `action` and reports the object as reconciling.
     pub(crate) fn act(action: Action) -> Self {
         let status = super::status::Status::reconciling(action.to_string());
         Self { actions: vec![action], status }

@@ -1,4 +1,4 @@
-//! What there is, as last seen.
+//! The last observed state.
 
 use std::collections::BTreeMap;
 
@@ -9,11 +9,11 @@ use super::reconcile::streams_app::DesiredApp;
 /// The broker's topics, the worker's connectors and the running apps.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Actual {
-    /// By Kafka's name; every topic of the broker.
+    /// All topics on the broker, by Kafka name.
     pub(crate) topics: BTreeMap<String, ActualTopic>,
-    /// The numbers of partitions of the inputs and internal topics of apps that are to be started.
+    /// Partition counts of the input and internal topics of apps about to start.
     pub(crate) app_partitions: BTreeMap<String, i32>,
-    /// By name; every connector of the worker, whoever made it.
+    /// All connectors on the worker, including unmanaged ones, by name.
     pub(crate) connectors: BTreeMap<String, ActualConnector>,
     /// By object name.
     pub(crate) apps: BTreeMap<String, ActualApp>,
@@ -23,7 +23,7 @@ pub(crate) struct Actual {
 pub(crate) struct ActualTopic {
     pub(crate) partitions: i32,
     pub(crate) replicas: i32,
-    /// Keys that the topic itself sets; seen only for topics that an object describes.
+    /// Topic-level overrides. Fetched only for declared topics.
     pub(crate) config: BTreeMap<String, String>,
     /// Records between the log's start and its end, over all partitions.
     pub(crate) records: u64,
@@ -32,31 +32,30 @@ pub(crate) struct ActualTopic {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct ActualConnector {
     pub(crate) config: BTreeMap<String, String>,
-    /// What it was asked to do.
     pub(crate) target: TargetState,
-    /// In Kafka Connect's words, such as `RUNNING`.
+    /// Kafka Connect state, such as `RUNNING`.
     pub(crate) state: String,
     pub(crate) tasks: Vec<String>,
-    /// First line of the trace of whatever failed.
+    /// First line of the failure trace.
     pub(crate) failure: Option<String>,
-    /// What the worker says of a task that runs, such as that a file was read again from its start.
+    /// The worker's note on a running task, such as that a file was reread from the start.
     pub(crate) note: Option<String>,
-    /// What it is still busy with; nothing when it is through with all that there is.
+    /// Remaining work, or `None` if caught up.
     pub(crate) busy: Option<String>,
 }
 
 #[derive(Debug, Clone)]
 pub(crate) struct ActualApp {
-    /// Which version of the description runs.
+    /// The running version of the spec.
     pub(crate) version: DesiredApp,
     pub(crate) state: AppState,
     pub(crate) tasks: usize,
     pub(crate) lag: u64,
-    /// Records that could not be processed, and the topic that they are in.
+    /// Number of failed records and their dead letter topic.
     pub(crate) failed: Option<(u64, String)>,
     /// Where its queryable stores are served.
     pub(crate) query_addr: Option<std::net::SocketAddr>,
-    /// What it waits for, or what failed last.
+    /// Reason for waiting, or the last error.
     pub(crate) note: Option<String>,
 }
 

@@ -1,4 +1,5 @@
-//! Carries out one [`Action`]. Each is safe to repeat: a plan is made anew from what is there after each pass.
+//! Executes an [`Action`]. Actions are idempotent because each pass replans from the observed
+//! state.
 
 use std::time::Duration;
 
@@ -11,17 +12,15 @@ use super::action::Action;
 use super::platform::Platform;
 use super::reconcile::connector::target;
 
-/// Longest wait for one change.
 const ACTION_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Why a change did not happen.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub(crate) struct ApplyError {
     pub(crate) message: String,
-    /// Whether it may work by itself later.
+    /// Whether a retry may succeed.
     pub(crate) transient: bool,
-    /// The key of the object's config that is to blame, where one is.
+    /// The config key that caused the error, if any.
     pub(crate) key: Option<String>,
 }
 
@@ -50,7 +49,7 @@ impl From<client::ApiError> for ApplyError {
 impl From<HerderError> for ApplyError {
     fn from(error: HerderError) -> Self {
         let transient = match &error {
-            // A conflict is a rebalance: `up` never asks that a connector be new.
+            // A conflict means a rebalance, because `up` never uses create-only requests.
             HerderError::Starting(_)
             | HerderError::Store(_)
             | HerderError::Conflict(_)
@@ -69,7 +68,7 @@ impl From<HerderError> for ApplyError {
     }
 }
 
-/// Does it. `Restart` is the engine's, since it replaces the platform.
+/// Executes `action`. The engine handles `Restart`, which replaces the platform.
 pub(crate) async fn apply(platform: &mut Platform, action: &Action) -> Result<(), ApplyError> {
     match tokio::time::timeout(ACTION_TIMEOUT, act(platform, action)).await {
         Ok(result) => result,
@@ -94,7 +93,8 @@ async fn act(platform: &mut Platform, action: &Action) -> Result<(), ApplyError>
             let results = admin.create_topics(vec![new]).await?;
             let is_there = |error: &client::ApiError| error.code == ErrorCode::TOPIC_ALREADY_EXISTS;
             if results.iter().any(|(_, result)| result.as_ref().is_err_and(is_there)) {
-                // Perhaps somebody else made it just now, with other settings: the next plan compares them.
+                // Another client may just have created it with other settings. The next plan
+                // compares them.
                 return Err(ApplyError::passing("the topic exists already"));
             }
             allow(results, ErrorCode::NONE)
@@ -137,7 +137,7 @@ async fn act(platform: &mut Platform, action: &Action) -> Result<(), ApplyError>
     }
 }
 
-/// The answers about single topics; `fine` says that the change had been made already.
+/// Checks per-topic results. `fine` is the error that means the change was already made.
 fn allow(
     results: Vec<(String, Result<(), client::ApiError>)>,
     fine: ErrorCode,

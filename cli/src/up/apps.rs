@@ -1,4 +1,4 @@
-//! The StreamsApps of some files, for `vltava app` and `vltava streams`, which need nothing else of them.
+//! Loads only the StreamsApps from manifests, for `vltava app` and `vltava streams`.
 
 use std::path::{Path, PathBuf};
 
@@ -9,12 +9,11 @@ use super::object::Kind;
 pub(crate) use super::reconcile::streams_app::DesiredApp;
 use super::reconcile::streams_app::OWN_TOPOLOGY;
 
-/// What the files hold.
 #[derive(Debug)]
 pub(crate) struct Apps {
     /// Apps that compile, by name.
     pub(crate) apps: Vec<DesiredApp>,
-    /// `file:line: sentence` for each app, and each unreadable document, that does not.
+    /// A `file:line: message` for each invalid app or unreadable document.
     pub(crate) refusals: Vec<String>,
     /// Names of apps whose topology is built into their image.
     pub(crate) in_images: Vec<String>,
@@ -37,7 +36,7 @@ pub(crate) fn read_one(file: &Path) -> anyhow::Result<DesiredApp> {
     }
 }
 
-/// Reads and compiles every app in `paths` (files or folders).
+/// Reads and compiles every app in `paths` (files or directories).
 pub(crate) fn read(paths: Vec<PathBuf>) -> Apps {
     let mut files = Files::new(paths);
     files.refresh();

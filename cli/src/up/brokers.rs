@@ -1,4 +1,4 @@
-//! The brokers of `vltava up`: one, or several that make a cluster in this process.
+//! The in-process brokers of `vltava up`.
 
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, TcpListener};
@@ -9,20 +9,20 @@ use super::founding::{self, Cluster};
 use super::platform::{PlatformError, Site};
 use super::votes;
 
-/// The most brokers in one process: more only cost memory on a laptop.
+/// Maximum number of brokers. More would only waste memory on a laptop.
 pub(crate) const MAX_BROKERS: u16 = 9;
 
-/// Running brokers; the first one is the one that clients are told of.
+/// Running brokers. The first one's address is shown to the user.
 #[derive(Debug)]
 pub(crate) struct Brokers {
     handles: Vec<BrokerHandle>,
 }
 
 impl Brokers {
-    /// Starts them all and waits until they serve.
+    /// Starts all brokers and waits until they are ready.
     ///
     /// # Errors
-    /// The first one that does not start; none is left running then.
+    /// If a broker fails to start. The others are stopped.
     pub(crate) async fn start(
         site: &Site,
         properties: &BTreeMap<String, String>,
@@ -48,7 +48,7 @@ impl Brokers {
                 return Err(failed(error.to_string()));
             }
         }
-        // All of them are of this version: nothing has to wait for an upgrade.
+        // All brokers run this version, so there is no upgrade to wait for.
         if let Some(first) = brokers.handles.first()
             && let Err(why) = first.raise_features().await
         {
@@ -61,24 +61,23 @@ impl Brokers {
         Ok(brokers)
     }
 
-    /// Where clients begin.
     pub(crate) fn bootstrap(&self) -> String {
         let addrs = self.handles.iter().map(|handle| handle.addr().to_string());
         addrs.collect::<Vec<_>>().join(",")
     }
 
-    /// Where the first one listens.
+    /// Returns the first broker's address.
     pub(crate) fn addr(&self) -> Option<SocketAddr> {
         self.handles.first().map(BrokerHandle::addr)
     }
 
-    /// Returns when one of them cannot go on, and says why.
+    /// Waits for a broker to fail and returns the reason.
     pub(crate) async fn failed(&self) -> String {
         let each = self.handles.iter().map(|handle| Box::pin(handle.failed()));
         futures_util::future::select_all(each).await.0
     }
 
-    /// Stops them all. Nobody is left to give leaderships to, unless there is only one, which has nobody either.
+    /// Stops all brokers. No broker remains to take over leadership.
     pub(crate) async fn shutdown(self) {
         let stopping = self.handles.into_iter().map(BrokerHandle::close);
         futures_util::future::join_all(stopping).await.into_iter().for_each(report);
@@ -96,7 +95,7 @@ fn report<E: std::fmt::Display>(stopped: Result<(), E>) {
     }
 }
 
-/// What all brokers are told.
+/// Configuration shared by all brokers.
 struct Shared {
     cluster: Cluster,
     properties: BTreeMap<String, String>,
@@ -109,7 +108,7 @@ impl Shared {
         properties: &BTreeMap<String, String>,
     ) -> Self {
         let mut properties = properties.clone();
-        // A laptop's groups have one member: there is nobody else to wait for.
+        // Local groups have one member, so skip the initial rebalance delay.
         let no_delay = || "0".to_owned();
         properties.entry("group.initial.rebalance.delay.ms".to_owned()).or_insert_with(no_delay);
         if listens.len() == 1 {
@@ -152,7 +151,7 @@ impl Shared {
     }
 }
 
-/// An address for each broker: consecutive ports, or free ones.
+/// Returns an address per broker, on consecutive or free ports.
 fn listens(site: &Site) -> Result<Vec<SocketAddr>, String> {
     if site.kafka_port != 0 || site.brokers == 1 {
         let port = |i: u16| site.kafka_port.checked_add(i);
@@ -160,7 +159,7 @@ fn listens(site: &Site) -> Result<Vec<SocketAddr>, String> {
         let ports = ports.ok_or("there are not enough ports above --kafka-port")?;
         return Ok(ports.into_iter().map(|port| SocketAddr::new(site.bind, port)).collect());
     }
-    // Each must know the others' ports before it starts. All are held until the last one is known.
+    // Brokers need each other's ports before starting. Hold all sockets until the last is bound.
     let any = SocketAddr::new(site.bind, 0);
     let held: Result<Vec<_>, _> = (0..site.brokers).map(|_| TcpListener::bind(any)).collect();
     let held = held.map_err(|e| format!("no free port on {}: {e}", site.bind))?;

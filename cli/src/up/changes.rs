@@ -1,4 +1,4 @@
-//! Makes the changes of a plan, and keeps those that fail for later.
+//! Executes a plan and records failed actions for retry.
 
 use std::collections::BTreeSet;
 use std::time::Instant;
@@ -13,7 +13,8 @@ use super::settings::Config;
 use super::start::{self, Choice, NotTaken};
 
 impl Engine {
-    /// Carries the plan out and puts failures into its statuses; true when a change is made or will be tried again.
+    /// Executes `plan` and adds failures to its statuses. Returns whether an action succeeded or
+    /// will be retried.
     pub(super) async fn act(&mut self, plan: &mut Plan) -> Result<bool, EngineError> {
         let actions = std::mem::take(&mut plan.actions);
         let (due, later) = self.failures.due(actions, Instant::now());
@@ -48,7 +49,7 @@ impl Engine {
         Ok(waiting | self.failures.show(&planned, &self.desired, &mut plan.statuses))
     }
 
-    /// Makes one change; gives what failed of it.
+    /// Executes one action and returns its failures.
     async fn carry_out(
         &mut self,
         key: &ObjectKey,
@@ -62,7 +63,7 @@ impl Engine {
         Ok(failed.into_iter().map(|error| (key.clone(), error)).collect())
     }
 
-    /// Restarts with new settings. The broker or the worker gets the old ones if the new ones do not work.
+    /// Restarts with new settings. The broker or worker rolls back if they fail.
     async fn restart(
         &mut self,
         broker: &Config,
@@ -79,7 +80,8 @@ impl Engine {
         Ok(not_taken.into_iter().map(|failed| self.refuse_settings(failed)).collect())
     }
 
-    /// Starts the registry that ran before a restart if no plan would: its object has a mistake, or is missing for a moment.
+    /// Restores the registry after a restart if its object is invalid or briefly missing, because
+    /// no plan would start it.
     async fn start_registry_again(&mut self, before: RegistryState) {
         if let (RegistryState::Running { name, config, .. }, None, Some(platform)) =
             (before, &self.desired.registry, &mut self.platform)
@@ -89,7 +91,7 @@ impl Engine {
         }
     }
 
-    /// What is wrong with settings, at the object that asks for them.
+    /// Attributes a settings error to the object that specified them.
     fn refuse_settings(&self, (part, error): NotTaken) -> (ObjectKey, ApplyError) {
         let described = self.desired.config(part);
         let key = described.and_then(|(_, config)| start::named_in(&error.to_string(), config));

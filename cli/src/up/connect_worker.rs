@@ -7,17 +7,17 @@ use std::time::Duration;
 use super::platform::{PlatformError, Site, stop_in_time};
 use crate::{connect_topics, plugins};
 
-/// Session of the sinks' consumers. A process that was killed leaves members behind that the next one must wait for:
-/// the shortest session that a broker allows makes the wait short.
+/// Session timeout of sink consumers. The broker's minimum shortens the wait for stale members
+/// after a kill.
 const SESSION_TIMEOUT_MS: u32 = 6_000;
-/// Longest wait for the Connect worker to have read its topics.
+/// Timeout for the worker to read its internal topics.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Starts it, and waits until it has read its topics. Its connectors run once they are configured as the files ask for: a sink whose
-/// folder was renamed would write what is left to a file in the old one.
+/// Starts the worker and waits until it has read its topics. Connectors start only after
+/// reconciliation, or a sink whose directory was renamed would write to the old path.
 ///
 /// # Errors
-/// When its settings are wrong, or it does not get ready.
+/// If the settings are invalid or the worker does not become ready.
 pub(super) async fn start_connect(
     site: &Site,
     bootstrap: &str,
@@ -27,7 +27,7 @@ pub(super) async fn start_connect(
         rest_listen: SocketAddr::new(site.bind, site.connect_port),
         properties,
         plugins: plugins::all(),
-        // One worker on one machine gains nothing by more.
+        // A single local worker does not benefit from more partitions.
         offset_partitions: 1,
         status_partitions: 1,
         ..connect::WorkerConfig::local(bootstrap, &site.files_dir)
@@ -38,7 +38,7 @@ pub(super) async fn start_connect(
     connect_topics::take(&mut config).map_err(PlatformError::Connect)?;
     let session = || SESSION_TIMEOUT_MS.to_string();
     config.properties.entry("consumer.session.timeout.ms".to_owned()).or_insert_with(session);
-    // The broker is in this process, so an earlier one has ended, whichever port and host name it had.
+    // The broker is in-process, so any earlier worker has exited, whatever its host and port.
     config.properties.entry("worker.instance.name".to_owned()).or_insert_with(|| "up".to_owned());
     let started = connect::Worker::start_idle(config).await;
     let worker = started.map_err(|error| PlatformError::Connect(error.to_string()))?;

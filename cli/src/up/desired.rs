@@ -1,4 +1,4 @@
-//! What the files ask for, as a whole.
+//! The desired state declared by the manifests.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -13,46 +13,45 @@ use super::load::{absolute, load};
 use super::object::{Declared, Kind, ObjectKey, Refusal};
 use super::reconcile::streams_app::DesiredApp;
 
-/// The name of the cluster and of the Connect group when no file gives them one.
+/// Default name of the cluster and the Connect group.
 pub(crate) const DEFAULT_NAME: &str = "local";
 
-/// What should be, per kind and name.
+/// Desired objects by kind and name.
 #[derive(Debug, Default)]
 pub(crate) struct Desired {
     pub(crate) cluster: Option<Declared<ClusterSpec>>,
     pub(crate) connect: Option<Declared<ConnectSpec>>,
     pub(crate) registry: Option<Declared<SchemaRegistrySpec>>,
-    /// The name of a SchemaRegistry that runs on though no file has it.
+    /// Name of a SchemaRegistry that is still running but no longer declared.
     pub(crate) absent_registry: Option<String>,
-    /// Connectors whose converters, or whose worker's, name the Service of the SchemaRegistry.
+    /// Connectors whose own or inherited converters reference the SchemaRegistry's Service.
     pub(crate) registry_clients: BTreeSet<String>,
-    /// Apps that name it.
+    /// Apps that reference that Service.
     pub(crate) registry_apps: BTreeSet<String>,
     pub(crate) users: BTreeSet<String>,
     pub(crate) topics: BTreeMap<String, Declared<TopicSpec>>,
     pub(crate) connectors: BTreeMap<String, Declared<ConnectorSpec>>,
     pub(crate) apps: BTreeMap<String, DesiredApp>,
-    /// Objects that cannot work as written. What runs under their names from an earlier version goes on.
+    /// Invalid objects. Their previous versions keep running.
     pub(crate) refused: BTreeMap<ObjectKey, Refusal>,
-    /// Documents that do not say which object they are.
+    /// Errors in documents that do not identify an object.
     pub(crate) anonymous: Vec<Refusal>,
-    /// Files that could not be read wholly: nothing that was in them counts as removed.
+    /// Files that were not fully readable. Their objects are not treated as removed.
     pub(crate) broken: BTreeSet<PathBuf>,
-    /// Which file (absolute) each object is in, or was in when that could last be read.
+    /// Absolute path of each object's last known file.
     pub(crate) files: BTreeMap<ObjectKey, PathBuf>,
     pub(crate) notes: Vec<String>,
-    /// The files and folders that were given, as absolute paths.
+    /// Absolute paths of the `-f` arguments.
     pub(crate) roots: Vec<PathBuf>,
 }
 
 impl Desired {
-    /// What `files` ask for.
     pub(crate) fn read(files: &Files) -> Self {
         let roots = files.roots().iter().map(|root| absolute(root)).collect();
         Self { roots, ..Self::resolve(load(files.contents())) }
     }
 
-    /// The same after the files had said `before`: an object of a file that cannot be read now is still known to be in it.
+    /// Carries over from `before` the locations of objects whose files are now unreadable.
     pub(crate) fn after(mut self, before: Self) -> Self {
         for (key, file) in before.files {
             if self.broken.iter().any(|path| file.starts_with(path)) {
@@ -62,7 +61,7 @@ impl Desired {
         self
     }
 
-    /// Every object that a file names, refused ones included.
+    /// Returns all declared objects, including invalid ones.
     pub(crate) fn keys(&self) -> BTreeSet<ObjectKey> {
         let of = |kind: Kind| move |name: &String| ObjectKey::new(kind, name.clone());
         let mut keys: BTreeSet<ObjectKey> = self.refused.keys().cloned().collect();
@@ -76,13 +75,12 @@ impl Desired {
         keys
     }
 
-    /// How the Topic object of the topic `kafka_name` is called.
+    /// Returns the Topic object that declares `kafka_name`.
     pub(crate) fn topic_object(&self, kafka_name: &str) -> Option<&Declared<TopicSpec>> {
         self.topics.values().find(|topic| kafka_name_of(topic) == kafka_name)
     }
 }
 
-/// The topic's name in Kafka.
 pub(crate) fn kafka_name_of(topic: &Declared<TopicSpec>) -> &str {
     topic.spec.topic_name.as_deref().unwrap_or(&topic.name)
 }

@@ -1,4 +1,4 @@
-//! Shows how the objects are doing: a table that stays up to date on a terminal, a line a change elsewhere.
+//! Status display: a live table on a terminal, otherwise one line per change.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,10 +13,10 @@ const GREEN: &str = "\x1b[32m";
 const YELLOW: &str = "\x1b[33m";
 const RED: &str = "\x1b[31m";
 const RESET: &str = "\x1b[0m";
-/// From so many objects on the table is sorted by state.
+/// Number of objects from which the table is sorted by state.
 const LONG_LIST: usize = 20;
 
-/// What was shown, so that only news is written.
+/// Tracks previous output so that only changes are printed.
 #[derive(Debug)]
 pub(crate) struct Display {
     console: Console,
@@ -39,7 +39,7 @@ impl Display {
         }
     }
 
-    /// The platform is up; tells where.
+    /// Prints the platform's addresses and data directory.
     pub(crate) fn platform(&mut self, kafka: &str, connect: &str, data: &str) {
         let header = format!("Kafka {kafka}   Connect {connect}   data in {data}");
         if header != self.header {
@@ -48,20 +48,20 @@ impl Display {
         }
     }
 
-    /// What is worth knowing beside the statuses, told once.
+    /// Prints a note once.
     pub(crate) fn note(&mut self, text: &str) {
         if self.noted.insert(text.to_owned()) {
             self.console.line(text);
         }
     }
 
-    /// An object that no file describes any more was removed, whether it was shown before or not.
+    /// Reports the removal of an object, even if it was never displayed.
     pub(crate) fn report_removal(&mut self, key: &ObjectKey) {
         self.shown.remove(key);
         self.console.line(&format!("{key} removed"));
     }
 
-    /// Refusals of documents that name no object, told once each.
+    /// Prints each error of an unidentified document once.
     pub(crate) fn refuse(&mut self, refusals: impl IntoIterator<Item = String>) {
         let now: BTreeSet<String> = refusals.into_iter().collect();
         for refusal in now.difference(&self.refused) {
@@ -70,7 +70,8 @@ impl Display {
         self.refused = now;
     }
 
-    /// The objects as they are now. One without a status that a file `may_describe`, as far as the files can be read, stays as it was.
+    /// Updates the statuses. An object without one keeps its last status if a file `may_describe`
+    /// it.
     pub(crate) fn update(
         &mut self,
         statuses: &BTreeMap<ObjectKey, Status>,
@@ -109,7 +110,7 @@ impl Display {
         self.all_ready = all_ready;
     }
 
-    /// The last word; the table stays on the screen above it.
+    /// Prints the final message below the table.
     pub(crate) fn finish(&mut self, text: &str) {
         if !self.console.is_terminal() {
             for (key, status) in &self.shown {
@@ -121,7 +122,7 @@ impl Display {
     }
 }
 
-/// Brings what is shown up to date; gives the objects that are not there any more.
+/// Updates the displayed statuses and returns the removed objects.
 fn removed(
     shown: &mut BTreeMap<ObjectKey, Status>,
     statuses: &BTreeMap<ObjectKey, Status>,
@@ -134,12 +135,12 @@ fn removed(
     gone
 }
 
-/// Numbers change all the time; without a terminal only a change of state, or of what is being done, is news.
+/// Returns whether the state or activity changed. Counters change too often to log.
 fn is_news(before: Option<&Status>, now: &Status) -> bool {
     match before {
         None => true,
         Some(before) if before.state != now.state => true,
-        // Notes have no numbers that change.
+        // Notes contain no counters.
         Some(before) if now.note.is_some() && before.note != now.note => true,
         Some(before) => now.state == State::Reconciling && before.detail != now.detail,
     }
@@ -147,7 +148,7 @@ fn is_news(before: Option<&Status>, now: &Status) -> bool {
 
 fn plain(key: &ObjectKey, status: &Status) -> String {
     match &status.state {
-        // The refusal itself was told as an error.
+        // The error was already printed.
         State::Stalled(refusal) => format!("{key} {}: see {}", status.state.word(), refusal.place),
         _ => format!("{key} {}: {}", status.state.word(), status.detail),
     }
@@ -168,7 +169,7 @@ fn table(statuses: &BTreeMap<ObjectKey, Status>) -> Vec<String> {
             "{colour}{mark}{RESET} {BOLD}{name:name_width$}{RESET}  {colour}{word:11}{RESET}  {DIM}{detail}{RESET}"
         )
     };
-    // A screen may be too small for all: what needs attention must be on it.
+    // If the table does not fit the screen, objects that need attention must stay visible.
     let mut rows: Vec<_> = statuses.iter().collect();
     if rows.len() > LONG_LIST {
         rows.sort_by_key(|(_, status)| match status.state {
@@ -186,7 +187,7 @@ mod tests {
     use crate::up::object::Kind;
 
     #[test]
-    fn numbers_alone_are_no_news_without_a_terminal() {
+    fn counter_changes_are_not_logged_without_terminal() {
         let ready = |detail: &str| Status::ready(detail);
         assert!(is_news(None, &ready("1 record")));
         assert!(!is_news(Some(&ready("1 record")), &ready("2 records")));
@@ -198,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_file_may_still_describe_stays_and_the_rest_is_removed() {
+    fn removes_only_objects_that_no_file_may_declare() {
         let key = |name: &str| ObjectKey::new(Kind::Topic, name);
         let status = || Status::ready("1 record");
         let mut shown: BTreeMap<_, _> = ["a", "b", "c"].map(|name| (key(name), status())).into();
@@ -228,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn a_note_is_news_once_without_a_terminal() {
+    fn note_is_logged_once_without_terminal() {
         let noted = |note: &str| Status { note: Some(note.into()), ..Status::ready("1 record") };
         assert!(is_news(Some(&Status::ready("1 record")), &noted("read again from its start")));
         assert!(!is_news(Some(&noted("read again")), &noted("read again")));

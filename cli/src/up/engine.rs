@@ -1,4 +1,4 @@
-//! The loop: look, plan, act, tell; again and again until somebody stops it or `--once` has nothing left to do.
+//! The reconcile loop: observe, plan, apply and report, until stopped or `--once` completes.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -18,21 +18,20 @@ use super::platform::{Platform, PlatformError};
 use super::status::Status;
 use super::{observe, once};
 
-/// How often the files are looked at, and what runs while something is still to be done.
+/// Poll interval for the files, and for the actual state while reconciling.
 const TICK: Duration = Duration::from_millis(300);
-/// Ticks between two looks at what runs while all is well; the files are looked at all the same.
+/// Ticks between observations in steady state. Files are still polled on every tick.
 const REST_TICKS: u32 = 2;
 
-/// How it ended.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum End {
-    /// A signal came.
+    /// A signal was received.
     Stopped,
-    /// `--once`: all input is used up; with the number of objects that are refused or stalled.
+    /// `--once` processed all input. `stalled` counts the invalid or stalled objects.
     UsedUp { stalled: usize },
 }
 
-/// Why it cannot go on.
+/// A fatal engine error.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum EngineError {
     #[error(transparent)]
@@ -49,9 +48,9 @@ pub(crate) struct Engine {
     pub(crate) memory: Memory,
     pub(crate) display: Display,
     pub(super) failures: Failures,
-    /// A change was made: what depends on it need not wait for the next tick.
+    /// Set after a change, so that dependent actions need not wait for the next tick.
     pub(super) hurry: bool,
-    /// Ticks without a look at what runs, because all was well at the last one.
+    /// Ticks for which observation is skipped in steady state.
     rest: u32,
     /// `None` only while it is being restarted.
     pub(super) platform: Option<Platform>,
@@ -80,10 +79,10 @@ impl Engine {
         }
     }
 
-    /// Works until `stop` is cancelled or, with `once`, until nothing is left to do.
+    /// Runs until `stop` is cancelled or, with `once`, until all work is done.
     ///
     /// # Errors
-    /// When the platform cannot go on or the memory cannot be kept.
+    /// If the platform fails or the applied state cannot be saved.
     pub(crate) async fn run(
         &mut self,
         once: bool,
@@ -114,7 +113,7 @@ impl Engine {
                 () = stop.cancelled() => return Ok(End::Stopped),
                 stalled = self.used_up(&statuses) => {
                     if let Some(stalled) = stalled {
-                        // The last word on the screen is about the end, not about the pass before it.
+                        // Run another pass so that the display shows the final state.
                         self.pass().await?;
                         return Ok(End::UsedUp { stalled });
                     }
@@ -123,14 +122,13 @@ impl Engine {
         }
     }
 
-    /// Stops everything that runs.
     pub(crate) async fn stop(&mut self) {
         if let Some(platform) = self.platform.take() {
             platform.stop().await;
         }
     }
 
-    /// One round; the statuses when nothing is to be done any more.
+    /// Runs one pass. Returns the statuses if no actions remain.
     async fn pass(&mut self) -> Result<Option<BTreeMap<ObjectKey, Status>>, EngineError> {
         let edited = self.reload();
         self.memory.compare(&self.desired, Instant::now());
@@ -157,7 +155,7 @@ impl Engine {
         Ok((!waiting).then_some(plan.statuses))
     }
 
-    /// True when the files say something else than before, or a registry that they have lost has stopped.
+    /// Reloads the files. Returns whether they changed or an undeclared registry has stopped.
     fn reload(&mut self) -> bool {
         let has_stopped = self.desired.absent_registry.is_some()
             && self.platform.as_ref().is_some_and(|platform| platform.registry.is_none());
@@ -178,7 +176,7 @@ impl Engine {
         true
     }
 
-    /// Keeps what the next pass and the next run must know.
+    /// Persists the state needed by the next pass and the next run.
     fn remember(&mut self, plan: &Plan) -> Result<(), EngineError> {
         if let Some(platform) = &self.platform {
             self.memory.settings.update(&self.data_dir, &self.desired, &platform.running)?;
@@ -189,7 +187,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Whether everything that can work has nothing left to do; then how many objects cannot.
+    /// Returns the number of stalled objects once all others have finished.
     async fn used_up(&self, statuses: &BTreeMap<ObjectKey, Status>) -> Option<usize> {
         let stalled = statuses
             .values()
@@ -205,7 +203,7 @@ impl Engine {
     }
 }
 
-/// Returns when the broker cannot go on, and why.
+/// Waits for a broker to fail and returns the reason.
 async fn broker_failure(platform: Option<&Platform>) -> String {
     match platform {
         Some(platform) => platform.brokers.failed().await,

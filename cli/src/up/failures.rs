@@ -1,4 +1,4 @@
-//! Changes that failed: when each is tried again, and what is shown meanwhile.
+//! Retry backoff and status of failed actions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -11,9 +11,9 @@ use super::desired::Desired;
 use super::object::{Kind, ObjectKey, Place, Refusal};
 use super::status::Status;
 
-/// First pause before a change that failed is tried again; it doubles.
+/// Initial retry backoff. Doubles on each failure.
 const BACKOFF: Backoff = Backoff::from_millis(500, 30_000);
-/// A change that could work later is called stalled after so many tries.
+/// Attempts after which a transient failure is reported as stalled.
 const PATIENCE: u32 = 6;
 
 /// A change that failed and when to try again.
@@ -26,10 +26,10 @@ struct Failure {
     next: Option<Instant>,
 }
 
-/// A change, and the object that asks for it.
+/// An action and the object that requires it.
 type Change = (ObjectKey, Action);
 
-/// The last failure of each object. It is forgotten when the change works, or when the files change.
+/// Last failure of each object. Cleared on success or when the files change.
 #[derive(Debug, Default)]
 pub(crate) struct Failures(BTreeMap<ObjectKey, Failure>);
 
@@ -42,8 +42,8 @@ impl Failures {
         self.0.remove(key);
     }
 
-    /// Divides the changes of a plan into those to make `now` and the others. A restart is made alone: it takes seconds, and the
-    /// files may ask for something else after it, such as for a topic that was to be deleted.
+    /// Splits `changes` into those due `now` and the rest. A restart runs alone: it takes seconds,
+    /// during which the files may change, for example to restore a topic due for deletion.
     pub(crate) fn due(&self, changes: Vec<Change>, now: Instant) -> (Vec<Change>, Vec<Change>) {
         let is_due = |(key, action): &Change| self.is_due(key, action, now);
         let (mut due, mut later): (Vec<_>, Vec<_>) = changes.into_iter().partition(is_due);
@@ -55,7 +55,6 @@ impl Failures {
         (due, later)
     }
 
-    /// Whether `action` may be tried `now`.
     fn is_due(&self, key: &ObjectKey, action: &Action, now: Instant) -> bool {
         match self.0.get(key) {
             Some(failure) if failure.action == action.to_string() => {
@@ -70,13 +69,13 @@ impl Failures {
         let before = self.0.get(&key).filter(|failure| failure.action == shown);
         let tries = before.map_or(0, |failure| failure.tries).saturating_add(1);
         let pause = BACKOFF.delay(tries);
-        // A restart disturbs everything: it is tried again only when the files change.
+        // Restarts are disruptive, so retry only when the files change.
         let is_restart = action.is_restart();
         let next = (!is_restart).then(|| now + pause);
         self.0.insert(key, Failure { action: shown, is_restart, error, tries, next });
     }
 
-    /// Puts the failures of `planned` changes into `statuses`; true when one of them will be tried again soon.
+    /// Adds failures of `planned` actions to `statuses`. Returns whether a retry is due soon.
     pub(crate) fn show(
         &self,
         planned: &BTreeSet<ObjectKey>,
@@ -106,7 +105,7 @@ impl Failures {
 }
 
 impl Desired {
-    /// Where an object's description is, for failures of a key of its config or of the whole.
+    /// Returns the source location of an object or one of its config keys.
     fn place(&self, key: &ObjectKey, config_key: Option<&str>) -> Option<Place> {
         let origin = match key.kind {
             Kind::Cluster => self.cluster.as_ref().map(|object| &object.origin),

@@ -1,4 +1,4 @@
-//! The files given by `-f`: which they are, what they hold, whether they changed.
+//! Discovery, reading and change detection of the `-f` files.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -6,14 +6,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
-/// Larger than any description of a pipeline.
+/// Size limit, well above any realistic manifest.
 const MAX_FILE_BYTES: u64 = 4 << 20;
-/// More files than any folder of descriptions holds.
+/// File count limit, well above any realistic directory.
 const MAX_FILES: usize = 10_000;
-/// As `kubectl apply -f DIR` reads them.
+/// The extensions that `kubectl apply -f DIR` reads.
 const EXTENSIONS: [&str; 3] = ["yaml", "yml", "json"];
 
-/// Why a path of `-f` gives nothing to read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum FileError {
     #[error("cannot read {path}: {reason}")]
@@ -26,10 +25,10 @@ pub(crate) enum FileError {
     TooMany { path: String },
 }
 
-/// The text of one file, or why there is none.
+/// A file's text or its read error.
 pub(crate) type Content = Result<Arc<str>, FileError>;
 
-/// The paths of `-f` and what was last seen under them.
+/// The `-f` paths and their last read contents.
 #[derive(Debug)]
 pub(crate) struct Files {
     roots: Vec<PathBuf>,
@@ -37,7 +36,7 @@ pub(crate) struct Files {
     contents: BTreeMap<PathBuf, Content>,
 }
 
-/// What tells a changed file without reading it.
+/// Metadata that detects a change without reading the file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Stamp {
     modified: Option<SystemTime>,
@@ -49,16 +48,16 @@ impl Files {
         Self { roots, seen: BTreeMap::new(), contents: BTreeMap::new() }
     }
 
-    /// Looks at the files again; true when any content differs from what [`Self::contents`] had.
+    /// Rescans the files. Returns whether [`Self::contents`] changed.
     pub(crate) fn refresh(&mut self) -> bool {
         let (stamps, mut contents) = self.scan();
-        // What could not be read may be readable now, without another stamp.
+        // An unreadable file can become readable without its stamp changing.
         let all_read = contents.is_empty() && self.contents.values().all(Result::is_ok);
         if stamps == self.seen && all_read && !self.contents.is_empty() {
             return false;
         }
         for path in stamps.keys() {
-            // A file that only got a new stamp is read as well: the content decides.
+            // A new stamp triggers a read, but only different content counts as a change.
             let unchanged = self.seen.get(path) == stamps.get(path);
             let content = match self.contents.get(path) {
                 Some(known @ Ok(_)) if unchanged => known.clone(),
@@ -72,17 +71,17 @@ impl Files {
         changed
     }
 
-    /// The paths of `-f`.
+    /// Returns the `-f` paths.
     pub(crate) fn roots(&self) -> &[PathBuf] {
         &self.roots
     }
 
-    /// Every file by its path, as last read.
+    /// Returns the last read contents by path.
     pub(crate) fn contents(&self) -> &BTreeMap<PathBuf, Content> {
         &self.contents
     }
 
-    /// Files with their stamps, and the roots that cannot be listed.
+    /// Returns each file's stamp, and errors for roots that cannot be listed.
     fn scan(&self) -> (BTreeMap<PathBuf, Stamp>, BTreeMap<PathBuf, Content>) {
         let (mut stamps, mut failures) = (BTreeMap::new(), BTreeMap::new());
         for root in &self.roots {
@@ -101,7 +100,7 @@ fn unreadable(path: &Path, error: &io::Error) -> FileError {
     FileError::Unreadable { path: path.display().to_string(), reason: reason(error) }
 }
 
-/// The system's words without its number.
+/// Returns the OS error message without the error number.
 pub(crate) fn reason(error: &io::Error) -> String {
     let text = error.to_string();
     text.find(" (os error").map_or(text.clone(), |end| text[..end].to_owned())
@@ -121,10 +120,9 @@ fn list(root: &Path) -> Result<Vec<(PathBuf, Stamp)>, FileError> {
         let stamp = match std::fs::metadata(&path) {
             Ok(metadata) if metadata.is_file() => stamp(&metadata),
             Ok(_) => continue,
-            // Gone between the two calls is as good as never there.
+            // The file was deleted after it was listed.
             Err(_) if is_gone(&path) => continue,
-            // A link whose target is away, such as on a disk that is not mounted, or a folder that lets nobody look at its files: reading
-            // them says so.
+            // A dangling symlink or an inaccessible directory. Reading the file reports the error.
             Err(_) => Stamp { modified: None, bytes: 0 },
         };
         if found.len() == MAX_FILES {
@@ -139,7 +137,7 @@ fn is_gone(path: &Path) -> bool {
     std::fs::symlink_metadata(path).is_err_and(|error| error.kind() == io::ErrorKind::NotFound)
 }
 
-/// Whether a file of a folder is read, by its name.
+/// Returns whether `path` is named like a manifest.
 pub(crate) fn is_description(path: &Path) -> bool {
     let hidden = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'));
     let extension = path.extension();

@@ -1,4 +1,4 @@
-//! Who writes what others read: the order in which a pipeline runs dry.
+//! Topological ordering of pipeline stages.
 
 use std::collections::BTreeSet;
 
@@ -10,9 +10,9 @@ pub(crate) struct Stage {
     pub(crate) key: ObjectKey,
     pub(crate) inputs: BTreeSet<String>,
     pub(crate) outputs: BTreeSet<String>,
-    /// It may read topics beside `inputs`, as a sink with a pattern does.
+    /// Whether it may read topics other than `inputs`, like a sink with a pattern.
     pub(crate) reads_any: bool,
-    /// It may write topics beside `outputs`, as a source with a router does.
+    /// Whether it may write topics other than `outputs`, like a source with a router.
     pub(crate) writes_any: bool,
 }
 
@@ -25,10 +25,10 @@ impl Stage {
     }
 }
 
-/// `stages` with every writer before its readers; stages in a circle come last, by name.
+/// Sorts `stages` with writers before readers. Stages in a cycle come last, by name.
 ///
-/// Asking them in this order whether they are done makes one round enough: nothing can come any more to a stage
-/// whose writers were done before it was asked.
+/// In this order, one round of completion checks suffices: a stage receives no more input once its
+/// writers are done.
 pub(crate) fn downstream(mut stages: Vec<Stage>) -> Vec<Stage> {
     stages.sort_by(|a, b| a.key.cmp(&b.key));
     let mut ordered: Vec<Stage> = Vec::with_capacity(stages.len());
@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn topics_that_are_not_known_may_be_any() {
+    fn unknown_topics_match_any_topic() {
         let stages = vec![
             Stage { reads_any: true, ..stage("a-sink", &[], &[]) },
             stage("b-app", &["lines"], &["counts"]),
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn a_circle_does_not_hang() {
+    fn terminates_on_cycle() {
         let stages =
             vec![stage("a", &["x"], &["y"]), stage("b", &["y"], &["x"]), stage("c", &[], &["z"])];
         assert_eq!(names(stages), ["c", "a", "b"]);

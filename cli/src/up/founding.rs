@@ -1,7 +1,7 @@
-//! What the data folder says of the cluster that its brokers make: its id, who votes, and whose data is missing.
+//! Reads the cluster id, the voters and the brokers without data from the data directory.
 //!
-//! A broker with an empty folder may begin a cluster only where there was none. Else it would begin a second one under the
-//! same id, without the first one's records.
+//! An empty broker may bootstrap only if no cluster exists. Otherwise it would create a second,
+//! empty cluster with the same id.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -10,43 +10,43 @@ use broker::BrokerConfig;
 
 use super::kept;
 
-/// Says which brokers the cluster began with: they vote. Brokers that came later only follow.
+/// Records the initial brokers, which are voters. Brokers added later are observers.
 const VOTERS_FILE: &str = "voters";
-/// Every folder of a partition has this file.
+/// File present in every partition directory.
 const PARTITION_FILE: &str = "partition.metadata";
 
-/// The cluster that the brokers are to make.
+/// The cluster to start.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Cluster {
     pub(crate) id: String,
-    /// Brokers 0 up to this one vote.
+    /// Number of voters, with ids starting at 0.
     pub(crate) voters: usize,
-    /// Brokers without data, which get it from the others.
+    /// Brokers without data, which replicate it from the others.
     pub(crate) joining: Vec<i32>,
 }
 
-/// A broker's folder that belongs to a cluster.
+/// A broker directory that belongs to a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Member {
     cluster: String,
     has_partitions: bool,
 }
 
-/// The folder of a broker.
+/// Returns a broker's directory.
 pub(crate) fn folder(data_dir: &Path, id: i32) -> PathBuf {
-    // The first one's folder has the name that it had when there could be only one.
+    // Broker 0 keeps the directory name from single-broker versions.
     data_dir.join(if id == 0 { "broker".to_owned() } else { format!("broker-{id}") })
 }
 
-/// Whether a broker has run here.
+/// Returns whether `data_dir` contains broker data.
 pub(crate) fn has_data(data_dir: &Path) -> bool {
     !members(data_dir).is_empty()
 }
 
-/// Finds out about the cluster for `brokers` brokers; a new one gets an id, and all of them vote.
+/// Loads the existing cluster, or creates one with a new id and all `brokers` as voters.
 ///
 /// # Errors
-/// A sentence about what is wrong and what to do.
+/// Returns a message that describes the problem and its fix.
 pub(crate) fn find(data_dir: &Path, brokers: u16) -> Result<Cluster, String> {
     let members = members(data_dir);
     let voters = voters(data_dir, brokers, &members)?;
@@ -57,7 +57,7 @@ pub(crate) fn find(data_dir: &Path, brokers: u16) -> Result<Cluster, String> {
              it with --brokers {voters} or more"
         ));
     }
-    // While a first start is cut short there may be ids, but no topic.
+    // An interrupted first start can leave cluster ids but no topics.
     let Some(member) = members.values().max_by_key(|member| member.has_partitions) else {
         return Ok(Cluster { id: BrokerConfig::new_cluster_id(), voters, joining: Vec::new() });
     };
@@ -78,7 +78,8 @@ pub(crate) fn find(data_dir: &Path, brokers: u16) -> Result<Cluster, String> {
     Ok(Cluster { id, voters, joining })
 }
 
-/// Most of those that vote must have their data: the others cannot elect anybody, and must not begin anew.
+/// Checks that a majority of voters have data. Empty voters cannot elect a leader and must not
+/// bootstrap again.
 fn check_votes(data_dir: &Path, voters: usize, without_data: &[i32]) -> Result<(), String> {
     let votes = |broker: &&i32| usize::try_from(**broker).is_ok_and(|broker| broker < voters);
     let lost = without_data.iter().filter(votes);
@@ -96,7 +97,7 @@ fn check_votes(data_dir: &Path, voters: usize, without_data: &[i32]) -> Result<(
     ))
 }
 
-/// The folders that belong to a cluster, by their brokers' ids.
+/// Returns the directories that belong to a cluster, by broker id.
 fn members(data_dir: &Path) -> BTreeMap<i32, Member> {
     let member = |id: i32| {
         let folder = folder(data_dir, id);
@@ -106,7 +107,7 @@ fn members(data_dir: &Path) -> BTreeMap<i32, Member> {
     (0..i32::from(super::MAX_BROKERS)).filter_map(member).collect()
 }
 
-/// What a broker's folder says of itself.
+/// Reads a metadata property of a broker directory.
 pub(super) fn property(folder: &Path, key: &str) -> Option<String> {
     let text = std::fs::read_to_string(folder.join("meta.properties")).ok()?;
     let value = text.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix('='))?;
@@ -118,14 +119,15 @@ fn has_partitions(folder: &Path) -> bool {
     entries.into_iter().any(|entry| entry.path().join(PARTITION_FILE).exists())
 }
 
-/// How many brokers vote: those that the cluster began with.
+/// Returns the number of voters, which is the initial broker count.
 fn voters(data_dir: &Path, brokers: u16, members: &BTreeMap<i32, Member>) -> Result<usize, String> {
     let noted = kept::read(data_dir, VOTERS_FILE).map_err(|error| error.to_string())?;
     let noted = noted.map(|bytes| String::from_utf8_lossy(&bytes).trim().to_owned());
     match noted.as_deref() {
-        // Before there could be several, nothing was noted.
+        // Single-broker versions did not write the file.
         None if !members.is_empty() => Ok(1),
-        // A power failure soon after the first start could leave the file empty when it was not synced.
+        // A power failure soon after the first start could leave the file empty when it was not
+        // synced.
         Some("") if !members.is_empty() => Ok(members.len()),
         None | Some("") => {
             std::fs::create_dir_all(data_dir)

@@ -1,4 +1,4 @@
-//! Small files that the data folder keeps. Each is written whole: a crash or a power failure leaves the old one or the new one.
+//! Small state files in the data directory, replaced atomically and durably.
 
 use std::fs::{File, OpenOptions};
 use std::io::{ErrorKind, Write};
@@ -13,7 +13,6 @@ use super::files::reason;
 /// Settings may hold passwords.
 const MODE: u32 = 0o600;
 
-/// Why a file cannot be kept.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot {verb} {path}: {reason}")]
 pub(crate) struct KeptError {
@@ -28,10 +27,10 @@ impl KeptError {
     }
 }
 
-/// The file's bytes; `None` if there is no such file.
+/// Reads a file. Returns `None` if it does not exist.
 ///
 /// # Errors
-/// When it is there and cannot be read.
+/// If the file exists but cannot be read.
 pub(crate) fn read(folder: &Path, name: &str) -> Result<Option<Vec<u8>>, KeptError> {
     let path = folder.join(name);
     match std::fs::read(&path) {
@@ -41,10 +40,10 @@ pub(crate) fn read(folder: &Path, name: &str) -> Result<Option<Vec<u8>>, KeptErr
     }
 }
 
-/// The value that a file of JSON holds; the default if there is no such file.
+/// Reads a JSON file. Returns the default if it does not exist.
 ///
 /// # Errors
-/// When it is there and cannot be read.
+/// If the file exists but cannot be read.
 pub(crate) fn read_json<T: DeserializeOwned + Default>(
     folder: &Path,
     name: &str,
@@ -56,7 +55,7 @@ pub(crate) fn read_json<T: DeserializeOwned + Default>(
 /// Writes the file.
 ///
 /// # Errors
-/// When the folder cannot be written.
+/// If the directory is not writable.
 pub(crate) fn write(folder: &Path, name: &str, bytes: &[u8]) -> Result<(), KeptError> {
     let (path, next) = (folder.join(name), folder.join(format!("{name}.next")));
     let options =
@@ -70,10 +69,10 @@ pub(crate) fn write(folder: &Path, name: &str, bytes: &[u8]) -> Result<(), KeptE
     written.map_err(|error| KeptError::new("write", &path, reason(&error)))
 }
 
-/// Writes a value as JSON that people can read.
+/// Writes a value as pretty-printed JSON.
 ///
 /// # Errors
-/// When the folder cannot be written.
+/// If the directory is not writable.
 pub(crate) fn write_json(
     folder: &Path,
     name: &str,

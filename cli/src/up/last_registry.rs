@@ -1,4 +1,5 @@
-//! The schema registry that ran last. Stored connectors have its address, and records have the ids in its topic.
+//! The last schema registry that ran. Stored connectors depend on its address, and records on its
+//! schema ids.
 
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpListener};
@@ -13,18 +14,18 @@ use super::registry::RegistryError;
 
 const TOPIC_KEY: &str = "kafkastore.topic";
 
-/// A registry that has run, until its object is taken out of its file and it has stopped.
+/// Record of a registry, kept until its object is removed and it has stopped.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct LastRegistry {
     name: String,
     topic: String,
     address: SocketAddr,
-    /// The file that described it, as an absolute path.
+    /// Absolute path of its manifest.
     file: PathBuf,
 }
 
 impl LastRegistry {
-    /// What to remember after a pass.
+    /// Returns the record to persist after a pass.
     pub(crate) fn next(
         last: Option<&Self>,
         desired: &Desired,
@@ -49,10 +50,11 @@ impl LastRegistry {
         ObjectKey::new(Kind::SchemaRegistry, self.name.clone())
     }
 
-    /// While no registry can start, stored connectors keep this one's address, whatever `--registry-port` says.
+    /// Checks the last registry's address. While no registry can start, stored connectors keep
+    /// using it regardless of `--registry-port`.
     ///
     /// # Errors
-    /// When another server has that address then.
+    /// If another server is using that address.
     pub(crate) fn check_address(&self, desired: &Desired) -> Result<(), RegistryError> {
         let is_kept = desired.registry.is_none() && !self.is_taken_out(desired);
         if is_kept
@@ -69,12 +71,13 @@ impl LastRegistry {
 }
 
 impl Desired {
-    /// Whether connectors may use the registry's port: also while its object has a mistake, or its file was not given.
+    /// Returns whether connectors may use the registry port, even if its object is invalid or its
+    /// file was not passed.
     pub(crate) fn needs_registry_port(&self, last: Option<&LastRegistry>) -> bool {
         self.registry_name().is_some() || last.is_some_and(|last| !last.is_taken_out(self))
     }
 
-    /// Refuses a SchemaRegistry that has run with another topic, as Kubernetes does.
+    /// Rejects a change to a SchemaRegistry's topic, as Kubernetes does.
     pub(crate) fn refuse_other_registry_topic(&mut self, last: Option<&LastRegistry>) {
         let Some(LastRegistry { name, topic, .. }) = last else { return };
         let changed = self.registry.take_if(|o| o.name == *name && o.spec.config.topic != *topic);

@@ -1,4 +1,4 @@
-//! Files to objects: each document alone, so that what is wrong with one does not stop another.
+//! Parses manifests. Each document is parsed separately, so an error does not affect others.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -20,7 +20,7 @@ use super::rules;
 use crate::objects::objects;
 use crate::yaml::{Node, Position, documents, from_node, nearest};
 
-/// Everything that the files say.
+/// Parsed contents of all files.
 #[derive(Debug, Default)]
 pub(crate) struct Loaded {
     pub(crate) clusters: Vec<Declared<ClusterSpec>>,
@@ -30,17 +30,16 @@ pub(crate) struct Loaded {
     pub(crate) connects: Vec<Declared<ConnectSpec>>,
     pub(crate) connectors: Vec<Declared<ConnectorSpec>>,
     pub(crate) apps: Vec<Declared<StreamsAppSpec>>,
-    /// What cannot work; with the object's identity where the document tells that much.
+    /// Invalid documents, with the object key if known.
     pub(crate) refused: Vec<(Option<ObjectKey>, Refusal)>,
-    /// Files (absolute) of which a part could not be read at all: an object that was in one may still be wanted.
+    /// Absolute paths of partly unreadable files, whose objects may still be wanted.
     pub(crate) broken: BTreeSet<PathBuf>,
-    /// Which file (absolute) each object is in.
+    /// Absolute path of each object's file.
     pub(crate) files: BTreeMap<ObjectKey, PathBuf>,
-    /// Objects that are somebody else's, one sentence each.
+    /// One note per ignored non-Vltava object.
     pub(crate) notes: Vec<String>,
 }
 
-/// Reads all `contents`.
 pub(crate) fn load(contents: &BTreeMap<PathBuf, Content>) -> Loaded {
     let mut loaded = Loaded::default();
     for (path, content) in contents {
@@ -119,7 +118,7 @@ impl Loaded {
         result.map_err(|refusal| (Some(key), refusal))
     }
 
-    /// The document's kind; `None` for an object that is not ours, which is noted and left alone.
+    /// Returns the document's kind. Adds a note and returns `None` for a non-Vltava object.
     fn kind(&mut self, origin: &Origin) -> Result<Option<Kind>, Refusal> {
         let text = |key: &str| origin.root.get(key).and_then(Node::as_str);
         let Some(written) = text("kind") else {
@@ -180,7 +179,7 @@ fn name(origin: &Origin) -> Result<String, Refusal> {
     }
 }
 
-/// RFC 1123's subdomain, which the API server asks of these kinds' names.
+/// Returns whether `name` is an RFC 1123 subdomain, as the API server requires.
 fn is_kubernetes_name(name: &str) -> bool {
     let edge = |c: Option<char>| c.is_some_and(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
     name.len() <= 253
@@ -190,10 +189,10 @@ fn is_kubernetes_name(name: &str) -> bool {
             .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '-' | '.'))
 }
 
-/// Any object as the API server takes it, with fields that only the server writes.
+/// A Kubernetes object, including server-populated fields.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[allow(dead_code)] // read to be checked; all but the spec is known by now
+#[allow(dead_code)] // Deserialized only for validation. Everything but the spec is already known.
 struct Envelope<S> {
     api_version: String,
     kind: String,
@@ -212,7 +211,7 @@ fn read<S: DeserializeOwned>(kind: Kind, origin: &Origin) -> Result<S, Refusal> 
     Ok(object.spec)
 }
 
-/// The same path wherever the process is started, for what is remembered over a restart.
+/// Returns an absolute path, so that persisted paths do not depend on the working directory.
 pub(crate) fn absolute(path: &Path) -> PathBuf {
     std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf())
 }

@@ -1,4 +1,4 @@
-//! One `vltava up` a data folder.
+//! Ensures that only one `vltava up` uses a data directory.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{Read, Seek, Write};
@@ -6,13 +6,12 @@ use std::path::Path;
 
 const FILE: &str = "up.lock";
 
-/// Holds the folder until it is dropped; the system gives it free when the process dies, however it dies.
+/// Lock on the directory, released on drop or by the OS when the process exits.
 #[derive(Debug)]
 pub(crate) struct Lock {
     _file: File,
 }
 
-/// Why the folder cannot be held.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum LockError {
     #[error(
@@ -25,10 +24,10 @@ pub(crate) enum LockError {
 }
 
 impl Lock {
-    /// Takes `folder`, which is made if it is not there.
+    /// Locks `folder`, creating it if necessary.
     ///
     /// # Errors
-    /// When another process holds it, or it cannot be written.
+    /// If another process holds the lock or the directory is not writable.
     pub(crate) fn take(folder: &Path) -> Result<Self, LockError> {
         let shown = folder.display().to_string();
         let unusable = |error: std::io::Error| LockError::Unusable {
@@ -66,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_second_is_told_who_is_first() {
+    fn error_names_lock_holder() {
         let folder = tempfile::tempdir().expect("a folder");
         let inside = folder.path().join("data");
         let first = Lock::take(&inside).expect("free");
@@ -82,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_in_the_way_is_named() {
+    fn error_names_conflicting_file() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("data");
         std::fs::write(&path, "").expect("written");

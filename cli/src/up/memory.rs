@@ -1,5 +1,5 @@
-//! What earlier passes and earlier runs applied, so that an object that is gone from the files can be told from one
-//! that somebody else made: only what a file once described is ever removed.
+//! Record of applied objects across passes and runs. It distinguishes removed objects from
+//! unmanaged ones, which are never deleted.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -26,15 +26,15 @@ pub(crate) struct Memory {
     missing: Missing,
 }
 
-/// What must be known of an object once it is gone.
+/// State needed to clean up after an object is removed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Applied {
-    /// The file that described it, as an absolute path.
+    /// Absolute path of its manifest.
     pub(crate) file: PathBuf,
-    /// A topic's name in Kafka. Earlier releases noted it only where the object asked for its deletion.
+    /// Kafka topic name. Earlier releases stored it only if the object enabled deletion.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) topic: Option<String>,
-    /// A topic's name in Kafka, where the object asked for its deletion.
+    /// Kafka topic name, if the object enabled deletion.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) delete_topic: Option<String>,
 }
@@ -48,10 +48,10 @@ struct Line {
 }
 
 impl Memory {
-    /// What the data folder remembers; a new folder remembers nothing.
+    /// Loads the record from the data directory. It is empty for a new directory.
     ///
     /// # Errors
-    /// When a file is there and cannot be read.
+    /// If a file exists but cannot be read.
     pub(crate) fn load(folder: &Path) -> Result<Self, KeptError> {
         let lines: Vec<Line> = kept::read_json(folder, FILE)?;
         let objects =
@@ -60,10 +60,10 @@ impl Memory {
         Ok(Self { objects: objects.collect(), settings, missing: Missing::default() })
     }
 
-    /// Writes which objects were applied.
+    /// Saves the applied objects.
     ///
     /// # Errors
-    /// When the folder cannot be written.
+    /// If the directory is not writable.
     pub(crate) fn save(&self, folder: &Path) -> Result<(), KeptError> {
         let line = |(key, applied): (&ObjectKey, &Applied)| Line {
             kind: key.kind,
@@ -73,7 +73,7 @@ impl Memory {
         kept::write_json(folder, FILE, &self.objects.iter().map(line).collect::<Vec<_>>())
     }
 
-    /// True when this is news.
+    /// Records an applied object. Returns whether the record changed.
     pub(crate) fn remember(&mut self, key: ObjectKey, applied: Applied) -> bool {
         self.objects.insert(key, applied.clone()) != Some(applied)
     }
@@ -82,7 +82,7 @@ impl Memory {
         self.objects.remove(key).is_some()
     }
 
-    /// Whether the Topic `key` was applied to this `topic` of Kafka, and not to another one or to none.
+    /// Returns whether the Topic `key` was applied to the Kafka topic `topic`.
     pub(crate) fn has_applied(&self, key: &ObjectKey, topic: &str) -> bool {
         self.objects.get(key).is_some_and(|applied| {
             let noted = applied.topic.as_ref().or(applied.delete_topic.as_ref());
@@ -90,7 +90,7 @@ impl Memory {
         })
     }
 
-    /// Notes what the files describe, and forgets what is gone; true when this is news.
+    /// Records declared objects and drops removed ones. Returns whether anything changed.
     pub(crate) fn update(&mut self, desired: &Desired, plan: &Plan) -> bool {
         let forgotten = plan.gone.iter().filter(|key| self.forget(key)).count();
         let mut is_news = forgotten > 0;
@@ -103,7 +103,8 @@ impl Memory {
         let apps = apps.map(|(name, app)| (Kind::StreamsApp, name, &app.declared.origin));
         for (kind, name, origin) in connectors.chain(apps) {
             let key = ObjectKey::new(kind, name.clone());
-            // Until a connector is as its object asks it may be one that somebody made through REST.
+            // Until it matches its spec, the connector may be an unmanaged one created through
+            // REST.
             let is_ours = self.objects.contains_key(&key) || plan.applied.contains(&key);
             if kind == Kind::StreamsApp || is_ours {
                 let applied = Applied { file: absolute(&origin.file), ..Applied::default() };
@@ -113,7 +114,7 @@ impl Memory {
         is_news
     }
 
-    /// A topic is noted only once it is as its object asks: until then it may be somebody else's.
+    /// Records a topic only once it matches its spec. Until then it may be unmanaged.
     fn update_topic(
         &mut self,
         object: &Declared<TopicSpec>,
@@ -130,7 +131,7 @@ impl Memory {
         self.remember(key, Applied { file, topic: Some(topic), delete_topic })
     }
 
-    /// Notes which of the objects the files leave out `now`.
+    /// Records which objects are missing from the files at `now`.
     pub(crate) fn compare(&mut self, desired: &Desired, now: Instant) {
         self.missing.update(desired, &self.objects, &self.settings, now);
     }

@@ -1,9 +1,9 @@
-//! Objects that no file describes any more: taken out by somebody, or only not seen.
+//! Tracks objects missing from the manifests, whether removed or temporarily unreadable.
 //!
-//! A deleted topic cannot be brought back, and a Topic may be missing for a moment only: its file is written in two steps, it
-//! moves to another file, it is renamed and the new document has a mistake. So its topic is deleted only when the given
-//! files would have the Topic, nothing in them is refused that may be it, and it has been missing as long as the operator waits.
-//! The broker and the Connect worker keep their settings as long, and the schema registry runs as long.
+//! Topic deletion is irreversible, and a Topic can vanish briefly during a partial write, a move
+//! between files or a faulty rename. A topic is therefore deleted only if the `-f` paths cover its
+//! file, no rejected document could be that Topic, and the operator's grace period has elapsed. The
+//! same period applies to broker and worker settings and to the schema registry.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -16,32 +16,32 @@ use super::memory::Applied;
 use super::object::{Kind, ObjectKey};
 use super::settings::{LastSettings, Part};
 
-/// How long a topic, or a setting, outlives its object; the operator waits as long.
+/// Time for which a topic or setting outlives its object. Matches the operator's.
 pub(crate) const GRACE: Duration = Duration::from_secs(20);
 
 impl Desired {
-    /// Whether an object of `kind` that was in `file`, and is in no file now, was taken out.
+    /// Returns whether a missing object of `kind`, last seen in `file`, counts as removed.
     ///
-    /// Nothing is lost with a connector or an app that starts again when its object comes back.
+    /// Removing a connector or app loses nothing, because it restarts if its object returns.
     pub(crate) fn is_taken_out(&self, kind: Kind, file: &Path) -> bool {
         let can_be_made_again = matches!(kind, Kind::Connector | Kind::StreamsApp);
         self.is_given(file)
             && (can_be_made_again || !self.is_moved_inside(file) && !self.may_be_refused(kind))
     }
 
-    /// Whether an object of `kind` may be among what is refused.
+    /// Returns whether a rejected document could be an object of `kind`.
     pub(crate) fn may_be_refused(&self, kind: Kind) -> bool {
         !self.anonymous.is_empty() || self.refused.keys().any(|key| key.kind == kind)
     }
 
-    /// Whether `file` is read if it is there. Folders are read without those inside them.
+    /// Returns whether the `-f` paths cover `file`. Directories are not read recursively.
     fn is_given(&self, file: &Path) -> bool {
         let folder = file.parent().filter(|_| is_description(file)).map(real);
         let file = real(file);
         self.roots.iter().map(|root| real(root)).any(|root| root == file || Some(root) == folder)
     }
 
-    /// Whether `file` is gone from a folder that was given, and a folder inside that one has a file of its name.
+    /// Returns whether `file` appears to have moved into a subdirectory of a `-f` directory.
     fn is_moved_inside(&self, file: &Path) -> bool {
         let Some(name) = file.file_name().filter(|_| !file.exists()) else { return false };
         let folder = file.parent().map(real);
@@ -51,12 +51,12 @@ impl Desired {
     }
 }
 
-/// The one path of all those that lead to the same file, whether it is there or not.
+/// Canonicalizes `path`, which need not exist.
 pub(super) fn real(path: &Path) -> PathBuf {
     path.canonicalize().unwrap_or_else(|_| entry(path))
 }
 
-/// Where a file lies in the one path of its folder: if it is a link, not where that leads.
+/// Canonicalizes the parent of `path` without following a final symlink.
 pub(super) fn entry(path: &Path) -> PathBuf {
     match (path.parent(), path.file_name()) {
         (Some(folder), Some(name)) => real(folder).join(name),
@@ -64,15 +64,15 @@ pub(super) fn entry(path: &Path) -> PathBuf {
     }
 }
 
-/// Objects that were taken out of the files, and for how long they have been missing: those that were applied, the SchemaRegistry, and
-/// those that gave the broker and the Connect worker their settings.
+/// Removed objects and how long each has been missing. Covers applied objects, the SchemaRegistry,
+/// and the sources of broker and worker settings.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Missing {
     objects: BTreeMap<ObjectKey, (Instant, Duration)>,
 }
 
 impl Missing {
-    /// Compares what was applied with the files as they are `now`. An object that is seen again begins anew.
+    /// Compares the applied objects with the files at `now`. Reappearing resets an object's timer.
     pub(crate) fn update(
         &mut self,
         desired: &Desired,
@@ -99,18 +99,18 @@ impl Missing {
         self.objects = missing.collect();
     }
 
-    /// Whether an object is known to be taken out.
+    /// Returns whether an object is known to be removed.
     pub(crate) fn contains(&self, key: &ObjectKey) -> bool {
         self.objects.contains_key(key)
     }
 
-    /// Whether an object was taken out so recently that it may come back.
+    /// Returns whether a removed object is still in its grace period.
     pub(crate) fn is_recent(&self, key: &ObjectKey) -> bool {
         self.objects.get(key).is_some_and(|(_, duration)| *duration < GRACE)
     }
 }
 
-/// Says what happens to an object at the end of the grace.
+/// Describes what happens when the grace period ends.
 pub(crate) fn until(consequence: &str) -> String {
     format!(
         "no file describes it: {consequence} if it is still missing after {} s",

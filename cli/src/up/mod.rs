@@ -1,17 +1,20 @@
-//! `vltava up`: the whole platform in one process, kept as the files describe it.
+//! `vltava up`: runs the whole platform in one process, reconciled from manifests.
 //!
-//! Each pass has the operator's shape: [`files`] and [`load`] read, [`resolve`] checks the objects against one another, [`plan`]
-//! compares them with what [`observe`] saw (pure, one file a kind in [`reconcile`]), [`apply`] changes, [`status`] says how each
-//! object is doing. [`engine`] repeats it, [`platform`] owns what runs, [`brokers`], [`registry`] and [`rest`] among it, [`registry_url`] leads converters to that registry, [`display`] shows it, [`once`] knows
-//! when a pipeline has run dry, [`preview`] shows what files would change on a cluster elsewhere.
+//! Each pass mirrors the operator. [`files`] and [`load`] read the manifests and [`resolve`]
+//! cross-checks them. [`plan`] compares them with the state from [`observe`], using the pure
+//! per-kind functions in [`reconcile`]. [`apply`] executes the plan, and [`display`] shows each
+//! [`status`]. [`engine`] runs the loop. [`platform`] owns the running components, including
+//! [`brokers`], [`registry`] and [`rest`]. [`registry_url`] points converters at that registry,
+//! [`once`] detects a drained pipeline, and [`preview`] compares manifests with a remote cluster.
 //!
-//! What guards the data: [`memory`] and [`lock`] the folder, [`missing`] the topics whose objects are out of sight, [`settings`]
-//! those that worked last, [`founding`] and [`votes`] the cluster whose brokers have lost a folder, [`moved`] the offsets of sources
-//! whose folder was moved, [`last_registry`] the ids of schemas.
+//! Several modules protect data: [`memory`] and [`lock`] (the data directory), [`missing`] (topics
+//! of missing objects), [`settings`] (last working settings), [`founding`] and [`votes`] (lost
+//! broker directories), [`moved`] (offsets of moved source files) and [`last_registry`] (schema
+//! ids).
 //!
-//! Invariants: an object that cannot work is refused with `file:line` and the others go on; what runs under a name
-//! goes on while its description is wrong; only what was taken out of a file or folder that was given is ever removed, and topics
-//! only when their object asked for it.
+//! An invalid object is reported with `file:line`, while its previous version and all other objects
+//! keep running. Only objects removed from a `-f` path are deleted, and topics only if their object
+//! opted in.
 
 mod action;
 mod actual;
@@ -74,11 +77,10 @@ use self::platform::Site;
 use crate::console::Console;
 use crate::shutdown;
 
-/// What `vltava up` is asked to do.
 #[derive(Debug)]
 pub(crate) struct UpConfig {
     pub(crate) files: Vec<PathBuf>,
-    /// `None` for a temporary folder.
+    /// `None` for a temporary directory.
     pub(crate) data_dir: Option<PathBuf>,
     pub(crate) once: bool,
     pub(crate) brokers: u16,
@@ -90,10 +92,10 @@ pub(crate) struct UpConfig {
     pub(crate) admin_port: Option<u16>,
 }
 
-/// Runs until a signal comes or, with `once`, until all is done.
+/// Runs until a signal arrives or, with `once`, until all input is processed.
 ///
 /// # Errors
-/// When the platform cannot be started or cannot go on.
+/// If the platform fails to start or fails while running.
 pub(crate) async fn run(config: UpConfig, console: &Console) -> anyhow::Result<ExitCode> {
     let stop = shutdown::on_signal().context("cannot listen to signals")?;
     let temporary = match config.data_dir {
@@ -187,7 +189,7 @@ fn tell(display: &mut Display, end: Option<&End>) -> ExitCode {
     }
 }
 
-/// Where connectors that are made through REST look for relative paths: beside the files, if there are any.
+/// Returns the base directory for connectors created through REST: that of the manifests, if any.
 fn files_dir(files: &[PathBuf]) -> PathBuf {
     let first = files.first().map(PathBuf::as_path);
     let folder = match first {

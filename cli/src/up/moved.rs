@@ -1,7 +1,7 @@
-//! A project folder that was moved together with its data folder, or a folder inside it that was renamed.
+//! Handles a project moved together with its data directory, or a renamed subdirectory.
 //!
-//! The worker keeps a source's offset under the path of its file. So before the first pass gives the worker the new path, the
-//! offset is copied to it: else all lines would be read again.
+//! Source offsets are keyed by file path. They are copied to the new path before the first pass, so
+//! that the file is not reread.
 
 use std::path::{Path, PathBuf};
 
@@ -40,8 +40,8 @@ pub(crate) async fn copy_offsets(platform: &Platform, desired: &Desired, memory:
     }
 }
 
-/// Where a source's file is now, if it was `from` and was moved together with `data_dir`, or stayed and has another path because the
-/// folder of `yaml` was renamed. `yaml` described the connector then.
+/// Returns the new path of the source file `from`, if it moved with `data_dir` or the directory of
+/// `yaml`, the connector's previous manifest, was renamed.
 pub(super) fn moved_to(
     connector: &Declared<ConnectorSpec>,
     yaml: &Path,
@@ -60,7 +60,7 @@ pub(super) fn moved_to(
     (to != from && is_same_text && is_moved).then_some(to)
 }
 
-/// The folder that was moved or renamed, where `old` became `new`: it is `new` or one around it.
+/// Returns the directory whose move turned `old` into `new`: `new` or an ancestor.
 fn moved_folder<'a>(old: &Path, new: &'a Path) -> &'a Path {
     let mut moved = new;
     for (old, new) in old.ancestors().zip(new.ancestors()) {

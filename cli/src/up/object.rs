@@ -1,4 +1,4 @@
-//! What was read: objects with the place where they were written, and refusals.
+//! Parsed objects, source locations and validation errors.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use crate::yaml::{Node, Position, Segment};
 
-/// The kinds, in the order in which they come to life and are listed.
+/// Object kinds, in startup and display order.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
 )]
@@ -48,7 +48,7 @@ impl Kind {
     }
 }
 
-/// An object's identity; `up` has one name space.
+/// An object's identity. `up` has a single namespace.
 #[derive(
     Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
 )]
@@ -77,17 +77,17 @@ pub(crate) struct Origin {
 }
 
 impl Origin {
-    /// The place of `path` (from the document's root).
+    /// Returns the location of `path`, which starts at the document root.
     pub(crate) fn locate(&self, path: &[Segment]) -> Place {
         Place { file: Arc::clone(&self.file), at: self.root.locate(path) }
     }
 
-    /// As [`Self::locate`], by keys alone.
+    /// Like [`Self::locate`], for a path of mapping keys.
     pub(crate) fn at(&self, keys: &[&str]) -> Place {
         self.locate(&keys.iter().map(|key| Segment::key(*key)).collect::<Vec<_>>())
     }
 
-    /// The folder that relative paths in the document start from.
+    /// Returns the base directory for relative paths in the document.
     pub(crate) fn folder(&self) -> PathBuf {
         self.file.parent().map(Path::to_path_buf).unwrap_or_default()
     }
@@ -106,7 +106,7 @@ impl fmt::Display for Place {
     }
 }
 
-/// Why an object cannot work as written, and what to do.
+/// A validation error with its location and suggested fix.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{place}: {message}")]
 pub(crate) struct Refusal {
@@ -120,7 +120,6 @@ impl Refusal {
     }
 }
 
-/// One object with a spec of type `S`.
 #[derive(Debug, Clone)]
 pub(crate) struct Declared<S> {
     pub(crate) name: String,
@@ -129,7 +128,7 @@ pub(crate) struct Declared<S> {
 }
 
 impl<S> Declared<S> {
-    /// A refusal at a key of the spec.
+    /// Creates an error located at a key of the spec.
     pub(crate) fn refuse(&self, keys: &[&str], message: impl Into<String>) -> Refusal {
         let path: Vec<&str> = std::iter::once("spec").chain(keys.iter().copied()).collect();
         Refusal::new(self.origin.at(&path), message)

@@ -1,4 +1,4 @@
-//! Sees what there is: the broker's topics, the worker's connectors, the apps.
+//! Observes the actual state of topics, connectors and apps.
 
 use std::collections::BTreeMap;
 
@@ -11,10 +11,9 @@ use super::actual::{Actual, ActualApp, ActualConnector, ActualTopic, AppState};
 use super::desired::{Desired, kafka_name_of};
 use super::platform::{Platform, RunningApp};
 
-/// A worker that began anew so often is said to have failed.
+/// Number of restarts after which a worker is reported as failed.
 const PATIENCE: u64 = 3;
 
-/// Why nothing can be seen now.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ObserveError {
     #[error("the broker does not answer: {0}")]
@@ -23,10 +22,10 @@ pub(crate) enum ObserveError {
     Connect(#[from] HerderError),
 }
 
-/// Looks once.
+/// Takes a snapshot of the actual state.
 ///
 /// # Errors
-/// When the broker or the worker does not answer.
+/// If the broker or worker does not respond.
 pub(crate) async fn observe(
     platform: &Platform,
     desired: &Desired,
@@ -47,7 +46,7 @@ pub(crate) async fn observe(
     Ok(actual)
 }
 
-/// All topics by name; size, settings and records only of those that an object describes.
+/// Lists all topics. Fetches size, configs and record counts only for declared ones.
 async fn topics(
     admin: &Admin,
     desired: &Desired,
@@ -79,8 +78,8 @@ async fn topics(
     Ok(topics)
 }
 
-/// Counts the records of the topics whose partitions are known. A partition that does not answer counts as empty:
-/// the number is for people.
+/// Counts records in topics with known partitions. The count is informational, so unavailable
+/// partitions count as empty.
 async fn count_records(admin: &Admin, topics: &mut BTreeMap<String, ActualTopic>) {
     let partitions: Vec<TopicPartition> = topics
         .iter()
@@ -100,12 +99,12 @@ async fn count_records(admin: &Admin, topics: &mut BTreeMap<String, ActualTopic>
     }
 }
 
-/// All connectors. One whose status is not known yet is there all the same.
+/// Lists all connectors, including those without a status yet.
 async fn connectors(platform: &Platform) -> Result<BTreeMap<String, ActualConnector>, HerderError> {
     let herder = platform.connect.herder();
     let mut connectors = BTreeMap::new();
     for name in herder.connectors()? {
-        // Gone between the two calls is as good as never there.
+        // The connector was deleted after it was listed.
         let Ok(info) = herder.info(&name) else { continue };
         let Ok(target) = herder.target(&name) else { continue };
         let mut found =
@@ -125,7 +124,7 @@ async fn connectors(platform: &Platform) -> Result<BTreeMap<String, ActualConnec
     Ok(connectors)
 }
 
-/// Puts in what was last given for each value that the worker hides, so that only a change looks like one.
+/// Replaces redacted values with those last submitted, to avoid spurious differences.
 fn show_secrets(config: &mut BTreeMap<String, String>, put: Option<&BTreeMap<String, String>>) {
     for (key, value) in config.iter_mut().filter(|(_, value)| *value == HIDDEN) {
         if let Some(given) = put.and_then(|put| put.get(key)) {
@@ -139,12 +138,12 @@ fn first_line(trace: &str) -> String {
 }
 
 fn app(running: &RunningApp) -> ActualApp {
-    // Before the status, so that its count includes the records that have gone there.
+    // Read before the status, so that its count includes the dead-lettered records.
     let dead_letter_topic = running.worker.dead_letter_topic();
     let status = running.worker.status();
     let state = match status.state {
         WorkerState::Running => AppState::Running,
-        // It goes on trying; but what failed so often will not mend by itself.
+        // The worker keeps retrying but is unlikely to recover.
         WorkerState::PendingError if status.restarts >= PATIENCE => {
             AppState::Failed(status.message.clone().unwrap_or_default())
         }

@@ -1,5 +1,5 @@
-//! When a pipeline has run dry: every source is at the end of its input with everything acknowledged, every app has
-//! caught up with it, every sink has written it. Asked in the order in which records flow, so one round is enough.
+//! Detects a drained pipeline: all source input is acknowledged, apps have caught up and sinks have
+//! written everything. Stages are checked in flow order, so one round suffices.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,10 +13,10 @@ use super::platform::Platform;
 use super::reconcile::connector;
 use super::status::Status;
 
-/// Longest wait for an app before the objects are looked at again.
+/// Maximum wait for an app before the next pass.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Asks every stage that is Ready; the others are stalled and will never be done.
+/// Returns whether every Ready stage is drained. The others are stalled and never finish.
 pub(crate) async fn is_used_up(
     platform: &Platform,
     desired: &Desired,

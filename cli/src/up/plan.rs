@@ -1,4 +1,4 @@
-//! What to do now, and how every object is doing: pure, from what should be, what there is and what was applied.
+//! Pure planning: computes actions and statuses from the desired, actual and applied state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,14 +13,14 @@ use super::reconcile::{cluster, connect, connector, streams_app, topic};
 use super::settings::{Config, Part};
 use super::status::Status;
 
-/// What runs in this process.
+/// State of the components running in this process.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Running {
     pub(crate) broker_address: String,
     pub(crate) broker: Config,
     pub(crate) connect_url: String,
     pub(crate) connect: Config,
-    /// Settings that the Connect worker should have got and did not start with.
+    /// Desired settings with which the Connect worker failed to start.
     pub(crate) connect_refused: Option<Config>,
     pub(crate) registry: RegistryState,
 }
@@ -34,21 +34,19 @@ impl Running {
     }
 }
 
-/// The result of planning.
 #[derive(Debug, Default)]
 pub(crate) struct Plan {
-    /// In the order in which they are to be done.
+    /// Actions in execution order.
     pub(crate) actions: Vec<(ObjectKey, Action)>,
     pub(crate) statuses: BTreeMap<ObjectKey, Status>,
-    /// Objects that no file describes any more and that nothing is left of.
+    /// Removed objects whose cleanup is complete.
     pub(crate) gone: Vec<ObjectKey>,
-    /// What a user should know beside the statuses.
+    /// Additional notes for the user.
     pub(crate) notes: Vec<String>,
-    /// Topics and connectors that are configured as their objects ask.
+    /// Topics and connectors that match their specs.
     pub(crate) applied: BTreeSet<ObjectKey>,
 }
 
-/// Compares.
 pub(crate) fn plan(desired: &Desired, actual: &Actual, memory: &Memory, running: &Running) -> Plan {
     let mut plan = Plan::default();
     for (key, refusal) in &desired.refused {

@@ -1,4 +1,4 @@
-//! What runs in this process: the brokers, the schema registry, the Connect worker, a Streams worker for each app.
+//! The in-process components: brokers, schema registry, Connect worker and a worker per app.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
@@ -16,34 +16,33 @@ use super::reconcile::streams_app::DesiredApp;
 use super::registry::RegistryHandle;
 use super::settings::Part;
 
-/// Longest wait for one part to stop before the process goes on without it; what was acknowledged is safe anyway.
+/// Shutdown timeout per component. Acknowledged data is safe even if it expires.
 const STOP_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Each app with a queryable store listens on the first of these ports that is free.
 const FIRST_QUERY_PORT: u16 = 7070;
 const LAST_QUERY_PORT: u16 = 7169;
 
-/// Where the platform lives and listens. Port 0 takes any free port, and keeps it over a restart.
+/// Directories and addresses of the platform. Port 0 picks a free port, kept across restarts.
 #[derive(Debug, Clone)]
 pub(crate) struct Site {
     pub(crate) data_dir: PathBuf,
-    /// Where relative paths of connectors made through REST start.
+    /// Base directory for relative paths of connectors created through REST.
     pub(crate) files_dir: PathBuf,
     pub(crate) bind: IpAddr,
-    /// The first broker's; the others' follow.
+    /// Port of the first broker. The others use consecutive ports.
     pub(crate) kafka_port: u16,
-    /// How many brokers, at least 1.
+    /// Number of brokers, at least 1.
     pub(crate) brokers: u16,
     pub(crate) connect_port: u16,
-    /// Where the schema registry listens if the files have one.
+    /// Listen address of the schema registry, if one is declared.
     pub(crate) registry: SocketAddr,
     pub(crate) proxy: super::rest::Proxy,
     pub(crate) admin_port: Option<u16>,
-    /// Nobody writes to the sources' files: a last line needs no ending.
+    /// Whether source files are complete, so that the last line needs no terminator.
     pub(crate) finished_files: bool,
 }
 
-/// Why a part does not start.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum PlatformError {
     #[error("the broker failed to start: {0}")]
@@ -53,7 +52,7 @@ pub(crate) enum PlatformError {
 }
 
 impl PlatformError {
-    /// The part that does not start.
+    /// Returns the component that failed.
     pub(crate) fn part(&self) -> Part {
         match self {
             Self::Broker(_) => Part::Broker,
@@ -62,13 +61,11 @@ impl PlatformError {
     }
 }
 
-/// One running app.
 pub(crate) struct RunningApp {
     pub(crate) app: DesiredApp,
     pub(crate) worker: streams::WorkerHandle,
 }
 
-/// Everything that runs.
 pub(crate) struct Platform {
     pub(crate) site: Site,
     pub(crate) running: Running,
@@ -77,7 +74,7 @@ pub(crate) struct Platform {
     pub(crate) registry: Option<RegistryHandle>,
     pub(crate) client: Client,
     pub(crate) apps: BTreeMap<String, RunningApp>,
-    /// What was last given to the worker: it hides the secrets in what it tells.
+    /// Configs last submitted to the worker, which redacts secrets in its responses.
     pub(crate) put: BTreeMap<String, BTreeMap<String, String>>,
 }
 
@@ -85,7 +82,7 @@ impl Platform {
     /// Starts the brokers, then the Connect worker.
     ///
     /// # Errors
-    /// When one of them does not start; nothing is left running then.
+    /// If either fails to start. Nothing is left running.
     pub(crate) async fn start(
         mut site: Site,
         broker_properties: BTreeMap<String, String>,
@@ -123,10 +120,10 @@ impl Platform {
         })
     }
 
-    /// Starts `app`; a version of it that runs is stopped first, since both would want the same state.
+    /// Starts `app`. A running version is stopped first because both use the same state.
     ///
     /// # Errors
-    /// What the worker says.
+    /// If the worker fails to start.
     pub(crate) async fn start_app(&mut self, app: &DesiredApp) -> anyhow::Result<()> {
         self.stop_app(&app.declared.name).await;
         let config = streams::WorkerConfig {
@@ -153,7 +150,7 @@ impl Platform {
         }
     }
 
-    /// Stops readers before what they read from: apps, Connect, schema registry, broker.
+    /// Stops clients before their dependencies: apps, Connect, schema registry, broker.
     pub(crate) async fn stop(mut self) -> Site {
         let apps: Vec<_> = std::mem::take(&mut self.apps).into_iter().collect();
         let stopping = apps

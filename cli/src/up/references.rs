@@ -1,4 +1,4 @@
-//! Names that objects share: two of a kind with the same one, and the Cluster and the Connect that the others refer to.
+//! Checks for duplicate names and for references to the Cluster and Connect.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use crds::connector::resource::ConnectorSpec;
 
 use super::object::{Declared, Kind, Place, Refusal};
 
-/// Refuses `object` if one of the `known` has its name.
+/// Rejects `object` if its name is already in `known`.
 pub(crate) fn twice<S>(
     kind: Kind,
     object: &Declared<S>,
@@ -30,7 +30,7 @@ pub(crate) fn said_twice(kind: Kind, name: &str, place: Place, first: &Place) ->
     )
 }
 
-/// The names that references must have: of the objects, or else the first that is referred to.
+/// Names that references must match: those declared, or else the first referenced.
 #[derive(Debug, Default)]
 pub(crate) struct References {
     pub(crate) cluster: Option<(String, Place)>,
@@ -42,7 +42,8 @@ impl References {
         agree(&mut self.cluster, "Cluster", name, place)
     }
 
-    /// A connector with workers of its own runs on the one worker that there is, whichever Connect describes that.
+    /// Checks a connector's references. One with dedicated workers also runs on the single local
+    /// worker.
     pub(crate) fn of_connector(
         &mut self,
         connector: &Declared<ConnectorSpec>,

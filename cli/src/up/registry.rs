@@ -10,7 +10,6 @@ pub(crate) use registry::RegistryHandle;
 use super::platform::{Platform, stop_in_time};
 use super::reconcile::schema_registry::RegistryState;
 
-/// Why the schema registry does not start.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RegistryError {
     #[error(
@@ -25,10 +24,11 @@ pub(crate) enum RegistryError {
     Start(String),
 }
 
-/// `address`, with a free port in the place of 0: converters are configured before the registry starts.
+/// Resolves port 0 to a free port, because converters are configured before the registry starts.
 ///
 /// # Errors
-/// When the address `is_needed` and somebody else has it: the connectors of an earlier run would take that server for their registry.
+/// If the address `is_needed` but in use. Stored connectors would treat that server as their
+/// registry.
 pub(super) fn free_address(
     address: SocketAddr,
     is_needed: bool,
@@ -41,17 +41,17 @@ pub(super) fn free_address(
 }
 
 impl Platform {
-    /// Starts the registry of the object `name`; one that runs is stopped first, since both would want the same port.
+    /// Starts the registry `name`. A running one is stopped first to free the port.
     ///
     /// # Errors
-    /// When the port is taken, the topic cannot keep schemas, or this build has no registry.
+    /// If the port is in use, the topic is unsuitable for schemas, or the build has no registry.
     pub(crate) async fn start_registry(
         &mut self,
         name: &str,
         config: &SchemaRegistryConfig,
     ) -> Result<(), RegistryError> {
         self.stop_registry().await;
-        // Also if the caller does not wait for the end.
+        // Set first, in case this future is cancelled.
         self.running.registry = RegistryState::Failed;
         let address = self.site.registry;
         self.registry = Some(start(&self.running.broker_address, address, config).await?);

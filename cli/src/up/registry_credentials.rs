@@ -1,4 +1,5 @@
-//! The user and the password for an app's schema registry, which Kubernetes puts into the environment from a Secret.
+//! An app's schema registry credentials, which Kubernetes injects from a Secret into the
+//! environment.
 
 use crds::streams_app::resource::USER_INFO_VARIABLE;
 use reqwest::Url;
@@ -8,16 +9,16 @@ use streams::app::spec::AppSpec;
 #[error("the credentials in {USER_INFO_VARIABLE} must look like USER:PASSWORD")]
 pub(crate) struct Malformed;
 
-/// The app to compile: if it names a Secret, its registry's URLs have `user_info`. Without that it is as it was written, since checks
-/// and tests ask no registry, and that of `vltava up` asks for no password.
+/// Adds `user_info` to the registry URLs if the app references a Secret. Without it the spec is
+/// unchanged: checks and tests use no registry, and that of `vltava up` needs no password.
 pub(crate) fn add(spec: &AppSpec, user_info: Option<&str>) -> Result<AppSpec, Malformed> {
     let mut spec = spec.clone();
     let registry = spec.schema_registry.as_mut().filter(|r| r.credentials_secret.is_some());
     if let Some((registry, user_info)) = registry.zip(user_info) {
-        // A Secret that is made of a file ends with a line break.
+        // A Secret created from a file has a trailing newline.
         let user_info = user_info.trim_end_matches(['\r', '\n']);
         let (user, password) = user_info.split_once(':').ok_or(Malformed)?;
-        // A wrong URL stays, and the compiler reports it.
+        // Leave an invalid URL for the compiler to report.
         let with = |url: &str| with_user(url, user, password).unwrap_or_else(|| url.to_owned());
         registry.url = registry.url.split(',').map(with).collect::<Vec<_>>().join(",");
     }
@@ -47,7 +48,7 @@ mod tests {
     }
 
     #[test]
-    fn every_instance_gets_the_password_whatever_characters_it_has() {
+    fn adds_encoded_password_to_every_url() {
         let user = "me:a%3A%2C%2541%2F%40%23";
         let expected = format!("http://{user}@a:1/,https://{user}@b/");
         assert_eq!(urls(Some("login"), Some("me:a:,%41/@#\n")), Ok(expected));
@@ -55,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn only_an_app_that_names_a_secret_gets_it() {
+    fn adds_credentials_only_if_app_references_secret() {
         for urls in [urls(None, Some("me:hunter2")), urls(Some("login"), None)] {
             assert_eq!(urls.as_deref(), Ok("http://a:1, https://old:one@b"));
         }

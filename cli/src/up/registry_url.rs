@@ -1,5 +1,5 @@
-//! Converters and apps name a SchemaRegistry by its Service, as in `http://demo-registry:8081`. There are no Services here, so they get the
-//! address of the registry in this process, and the same files work on Kubernetes.
+//! Rewrites SchemaRegistry Service URLs such as `http://demo-registry:8081` to the local registry,
+//! so that the same manifests work locally and on Kubernetes.
 
 use std::net::SocketAddr;
 
@@ -11,23 +11,24 @@ use super::reconcile::schema_registry::{self, RegistryState};
 use super::reconcile::streams_app;
 use super::settings::Config;
 
-/// How the keys end whose values are URLs of a registry.
+/// Suffix of the config keys that hold registry URLs.
 const KEY: &str = "schema.registry.url";
 
 impl Desired {
-    /// The name of the SchemaRegistry, also while its description has a mistake.
+    /// Returns the SchemaRegistry's name, even if its spec is invalid.
     pub(crate) fn registry_name(&self) -> Option<&str> {
         let mut keys = self.files.keys().filter(|key| key.kind == Kind::SchemaRegistry);
         let described = self.registry.as_ref().map(|registry| &registry.name);
         described.or_else(|| keys.next().map(|key| &key.name)).map(String::as_str)
     }
 
-    /// Notes a registry that runs though no file has it: its file may be half saved, and connectors must keep its address meanwhile.
+    /// Records a running but undeclared registry. Its file may be partly saved, so connectors must
+    /// keep its address.
     pub(crate) fn note_absent_registry(&mut self, state: &RegistryState) {
         self.absent_registry = schema_registry::taken_out(self, state).map(|key| key.name);
     }
 
-    /// Puts `address` in the place of the SchemaRegistry's Service, in the settings of the worker, the connectors and the apps.
+    /// Replaces the SchemaRegistry's Service with `address` in worker, connector and app settings.
     pub(crate) fn use_registry_at(&mut self, address: SocketAddr) {
         let name = self.registry_name().or(self.absent_registry.as_deref());
         let Some(service) = name.map(service_name) else { return };
@@ -68,7 +69,8 @@ fn replace_url(urls: &mut String, service: &str, address: SocketAddr) -> bool {
     is_replaced
 }
 
-/// Whether the host is `SERVICE`, `SERVICE.NAMESPACE.svc` or that with the cluster's domain. `SERVICE.NAMESPACE` could be anybody's.
+/// Returns whether the host is `SERVICE` or `SERVICE.NAMESPACE.svc`, optionally with the cluster
+/// domain. `SERVICE.NAMESPACE` could be an external host.
 fn is_of_service(url: &str, service: &str) -> bool {
     let Ok(url) = reqwest::Url::parse(url.trim()) else { return false };
     let mut labels = url.host_str().unwrap_or_default().split('.');

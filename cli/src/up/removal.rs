@@ -1,4 +1,4 @@
-//! What becomes of objects that were applied and that no file describes any more.
+//! Cleanup of applied objects that are no longer declared.
 
 use crds::topic::cluster_topic_config;
 
@@ -12,7 +12,7 @@ use super::plan::{Plan, Running};
 use super::status::Status;
 
 impl Plan {
-    /// Objects that were applied and that no file describes any more.
+    /// Plans the removal of applied objects that are no longer declared.
     pub(super) fn removals(
         &mut self,
         desired: &Desired,
@@ -42,14 +42,14 @@ impl Plan {
     }
 }
 
-/// What becomes of an object that no file describes.
+/// Decision for an undeclared object.
 enum Removal {
     Now(Action),
     /// This topic is deleted unless its object comes back.
     Later(String),
-    /// This connector goes on running: the file that described it was not given.
+    /// The connector keeps running because its file was not passed.
     Kept,
-    /// The object may be in a file that was not given or that has a mistake.
+    /// The object may be in a file that is invalid or was not passed.
     Unknown,
     /// Nothing is left to remove.
     Done,
@@ -73,7 +73,7 @@ fn removal(
             let stop = || Removal::Now(Action::StopApp { name: name() });
             if is_taken_out { stop() } else { Removal::Unknown }
         }
-        // What groups have committed, and how far transactions are, goes with the cluster alone.
+        // The offsets and transaction state topics are deleted only with the cluster.
         (Kind::Topic, Some(topic)) if cluster_topic_config(topic).is_some() => Removal::Done,
         (Kind::Topic, Some(topic))
             if actual.topics.contains_key(topic) && desired.topic_object(topic).is_none() =>
@@ -87,19 +87,19 @@ fn removal(
                 Removal::Now(Action::DeleteTopic { topic: topic.clone() })
             }
         }
-        // It may come back, such as in a file that is written in two steps, and then its topic is still its own.
+        // The object may reappear, for example after a partial write, and must still own its topic.
         (Kind::Topic, None) if memory.missing().is_recent(key) => Removal::Unknown,
         (Kind::Topic, None) if !is_taken_out && is_there(applied, actual) => Removal::Unknown,
         _ => Removal::Done,
     }
 }
 
-/// Whether the topic of a Topic is there. Earlier releases did not note how it is called.
+/// Returns whether a Topic's Kafka topic exists. Earlier releases did not record its name.
 fn is_there(applied: &Applied, actual: &Actual) -> bool {
     applied.topic.as_ref().is_none_or(|topic| actual.topics.contains_key(topic))
 }
 
-/// What a user should know of a connector that goes on running though no file describes it.
+/// Returns the note for an undeclared connector that keeps running.
 fn kept(name: &str, applied: &Applied, connect_url: &str) -> String {
     format!(
         "connector {name} keeps running as described in {}, which was not given; to remove it: \
@@ -108,7 +108,7 @@ fn kept(name: &str, applied: &Applied, connect_url: &str) -> String {
     )
 }
 
-/// Other objects that described the same topic, such as in the files of another run.
+/// Returns other objects that declared the same topic, for example in another run.
 fn others<'a>(
     key: &'a ObjectKey,
     topic: &'a str,

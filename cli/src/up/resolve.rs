@@ -1,4 +1,4 @@
-//! Checks the objects of the files against one another: names that two of them have, and names that one refers to.
+//! Cross-object validation of duplicate names and references.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,6 @@ use super::reconcile::streams_app;
 use super::references::{References, said_twice, twice};
 
 impl Desired {
-    /// Checks the objects against one another.
     pub(crate) fn resolve(loaded: Loaded) -> Self {
         let Loaded { broken, files, notes, .. } = loaded;
         let mut desired = Self { broken, files, notes, ..Self::default() };
@@ -52,7 +51,7 @@ impl Desired {
         self.refused.entry(key).or_insert(refusal);
     }
 
-    /// The first of `all`; the others are refused, for `up` runs one of each.
+    /// Returns the first of `all` and rejects the rest, because `up` runs only one.
     fn only<S>(&mut self, kind: Kind, all: Vec<Declared<S>>, what: &str) -> Option<Declared<S>> {
         let mut all = all.into_iter();
         let first = all.next()?;
@@ -153,7 +152,7 @@ impl Desired {
         }
     }
 
-    /// Refuses a document; when another document of the same name is fine, that one keeps the name.
+    /// Rejects a document. A valid document with the same name is unaffected.
     fn refuse_twin(&mut self, key: ObjectKey, refusal: Refusal) {
         let taken = match key.kind {
             Kind::Topic => self.topics.contains_key(&key.name),

@@ -1,4 +1,5 @@
-//! Starts and stops the REST proxy, which is the cargo feature `rest`. It outlives restarts of the brokers, which keep their ports.
+//! Starts and stops the REST proxy, which is the cargo feature `rest`. It outlives restarts of the
+//! brokers, which keep their ports.
 
 use std::net::SocketAddr;
 
@@ -12,7 +13,7 @@ use {
 
 use super::UpConfig;
 
-/// The proxy, if one runs. Clones are the same one.
+/// Shared handle to the proxy, if one is running.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Proxy {
     #[cfg(feature = "rest")]
@@ -23,16 +24,17 @@ pub(crate) struct Proxy {
 impl Proxy {
     const DEFAULT_PORT: u16 = 8082;
 
-    /// Returns a line for the user. Without `--rest-port`, a run that ends by itself has no proxy, nor has one that finds the port taken.
+    /// Starts the proxy and returns a status line. Without `--rest-port`, it is skipped with
+    /// `--once` or if the port is in use.
     ///
     /// # Errors
-    /// When the port that was asked for is taken.
+    /// If the requested port is in use.
     pub(super) async fn start(
         &self,
         up: &UpConfig,
         bootstrap: &str,
     ) -> anyhow::Result<Option<String>> {
-        // The registry takes its port later.
+        // The registry binds its port later.
         if up.rest_port.is_none() && (up.once || up.registry_port == Self::DEFAULT_PORT) {
             return Ok(None);
         }
@@ -52,7 +54,8 @@ impl Proxy {
         }
     }
 
-    /// Not before the registry runs: until then the server at its address may be somebody else's.
+    /// Sets the registry address. Call only once the registry runs, since another server may hold
+    /// it before.
     pub(super) async fn use_registry(&self, address: SocketAddr) {
         if let Some(proxy) = &*self.running.lock().await
             && let Err(error) = proxy.use_registry(&format!("http://{address}"))

@@ -1,8 +1,8 @@
-//! The checks that Kubernetes' API server makes, made here from the same definitions: the bounds of the schema and
-//! its rules in CEL. What it refuses, `up` refuses with the same sentence, and with the line.
+//! Validates objects against the CRD schemas and CEL rules. Reports the same messages as the API
+//! server, with line numbers.
 //!
-//! Left out are rules about a change (`oldSelf`), which need the object as it was, and rules with Kubernetes' own
-//! functions (`quantity`, …).
+//! Transition rules (`oldSelf`) and rules with Kubernetes-specific functions (`quantity`, …) are
+//! skipped.
 
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
@@ -12,7 +12,7 @@ use serde_json::Value as Json;
 use super::object::{Kind, Origin, Place, Refusal};
 use crate::yaml::{Entry, Node, Position, Value};
 
-/// Words in a rule that need more than the object alone.
+/// Substrings that mark a rule as impossible to evaluate locally.
 const NOT_HERE: [&str; 2] = ["oldSelf", "quantity("];
 
 /// Checks a document of `kind` against its definition.
@@ -44,7 +44,7 @@ fn schema(kind: Kind) -> Option<&'static Json> {
     schemas.get(kind.name())
 }
 
-/// `at` is the line to point at and `name` what the value is called in a sentence.
+/// Validates `node` recursively. `at` and `name` identify the value in errors.
 fn walk(schema: &Json, node: &Node, at: Position, name: &str) -> Result<(), Broken> {
     if matches!(node.value, Value::Null) {
         return Ok(());
@@ -138,7 +138,7 @@ fn rules(schema: &Json, node: &Node) -> Result<(), String> {
         let Ok(program) = cel::Program::compile(source) else { continue };
         let mut context = cel::Context::default();
         context.add_variable_from_value("self", to_cel(node));
-        // A rule that cannot be evaluated says nothing about the object; the broker or worker will.
+        // Ignore rules that fail to evaluate. The broker or worker validates the object later.
         if let Ok(cel::Value::Bool(false)) = program.execute(&context) {
             let message = rule.get("message").and_then(Json::as_str);
             return Err(

@@ -1,8 +1,8 @@
-//! The settings of the broker and of the Connect worker: what their objects ask for, and what ran last.
+//! Desired and last working settings of the broker and the Connect worker.
 //!
-//! By the defaults a broker deletes records that are a week old, and a worker keeps its offsets in other topics. So they are used
-//! only where no object asks for anything else. While an object has a mistake, or its file was not given, the settings
-//! stay what they were.
+//! Falling back to defaults is unsafe: the broker would delete week-old records and the worker
+//! would use other offset topics. Defaults apply only if no object overrides them. If an object is
+//! invalid or its file was not passed, the previous settings are kept.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -18,10 +18,10 @@ use super::plan::Running;
 
 const FILE: &str = "settings.json";
 
-/// Keys and values, as a Cluster or a Connect has them under `spec.config`.
+/// The `spec.config` of a Cluster or Connect.
 pub(crate) type Config = BTreeMap<String, String>;
 
-/// The two things that have settings.
+/// A configurable component.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Part {
     Broker,
@@ -31,7 +31,7 @@ pub(crate) enum Part {
 impl Part {
     pub(crate) const ALL: [Self; 2] = [Self::Broker, Self::Connect];
 
-    /// The kind of the objects that describe it.
+    /// Returns the kind that configures this component.
     pub(crate) fn kind(self) -> Kind {
         match self {
             Self::Broker => Kind::Cluster,
@@ -40,16 +40,15 @@ impl Part {
     }
 }
 
-/// Settings that worked.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Worked {
-    /// The file whose object asked for them, as an absolute path.
+    /// Absolute path of the manifest that specified them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) file: Option<PathBuf>,
     pub(crate) config: Config,
 }
 
-/// What ran last.
+/// The last working settings.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct LastSettings {
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -61,10 +60,10 @@ pub(crate) struct LastSettings {
 }
 
 impl LastSettings {
-    /// What the data folder has.
+    /// Loads the settings from the data directory.
     ///
     /// # Errors
-    /// When the file is there and cannot be read.
+    /// If the file exists but cannot be read.
     pub(crate) fn load(folder: &Path) -> Result<Self, KeptError> {
         kept::read_json(folder, FILE)
     }
@@ -76,10 +75,10 @@ impl LastSettings {
         }
     }
 
-    /// Keeps what is running, with the files that it comes from.
+    /// Persists the running settings and their source files.
     ///
     /// # Errors
-    /// When the folder cannot be written.
+    /// If the directory is not writable.
     pub(crate) fn update(
         &mut self,
         folder: &Path,
@@ -106,7 +105,7 @@ impl LastSettings {
     }
 }
 
-/// What a user should know of the first settings where no file that was given describes them.
+/// Returns notes about startup settings that none of the given files declares.
 pub(crate) fn notes(desired: &Desired, last: &LastSettings, running: &Running) -> Vec<String> {
     let note = |part: Part| {
         let worked = last.of(part).filter(|worked| !worked.config.is_empty())?;
@@ -122,7 +121,7 @@ pub(crate) fn notes(desired: &Desired, last: &LastSettings, running: &Running) -
 }
 
 impl Desired {
-    /// The object that describes `part`: where it is, and its settings.
+    /// Returns the origin and settings of the object that configures `part`.
     pub(crate) fn config(&self, part: Part) -> Option<(&Origin, &Config)> {
         match part {
             Part::Broker => self.cluster.as_ref().map(|c| (&c.origin, &c.spec.config)),
@@ -130,7 +129,7 @@ impl Desired {
         }
     }
 
-    /// The object that describes `part`, or would.
+    /// Returns the key of the object that configures `part`, or the default key.
     pub(crate) fn object_of(&self, part: Part) -> ObjectKey {
         let name = match part {
             Part::Broker => self.cluster.as_ref().map(|cluster| &cluster.name),
@@ -139,7 +138,8 @@ impl Desired {
         ObjectKey::new(part.kind(), name.map_or(DEFAULT_NAME, String::as_str))
     }
 
-    /// What `part` should run with. `None` if an object may describe it that cannot be read, and nothing ran before.
+    /// Returns the settings for `part`, or `None` if its object may be unreadable and there are no
+    /// previous settings.
     pub(crate) fn settings(&self, part: Part, last: Option<&Worked>) -> Option<Config> {
         if let Some((_, config)) = self.config(part) {
             return Some(config.clone());

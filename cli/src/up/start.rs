@@ -1,15 +1,15 @@
-//! Starts the platform with the settings that the files ask for, or, where these do not work, with others.
+//! Starts the platform with the desired settings, falling back to others if they fail.
 
 use super::desired::Desired;
 use super::object::Refusal;
 use super::platform::{Platform, PlatformError, Site};
 use super::settings::{Config, LastSettings, Part, Worked};
 
-/// Why there is no start with the defaults.
+/// Explains why the defaults are not used as a fallback.
 const UNKNOWN: &str = "the previous settings are unknown, and the defaults could delete records or restart \
      processing from the beginning";
 
-/// Settings to start a part with, and those that it gets if it does not start with them.
+/// Preferred and fallback settings of a component.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Choice {
     config: Config,
@@ -23,10 +23,9 @@ impl Choice {
     }
 }
 
-/// A part that did not start with the settings that it should have, and got others.
+/// A component that used its fallback settings, and the original error.
 pub(crate) type NotTaken = (Part, PlatformError);
 
-/// Why the platform does not start.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StartError {
     #[error("{0}; {UNKNOWN}")]
@@ -35,10 +34,10 @@ pub(crate) enum StartError {
     Platform(#[from] PlatformError),
 }
 
-/// Starts with the choices' settings, or with what they have otherwise.
+/// Starts each component with its preferred settings or, failing that, its fallback.
 ///
 /// # Errors
-/// A part that does not start with either.
+/// If a component fails with both.
 pub(crate) async fn start(
     site: Site,
     mut broker: Choice,
@@ -67,10 +66,10 @@ pub(crate) async fn start(
     }
 }
 
-/// The first start of a process. Settings that do not work are tried again by the first pass, which reports them.
+/// Performs the initial start. The first pass retries and reports settings that failed.
 ///
 /// # Errors
-/// What [`start`] returns; or settings that have a mistake, where the data folder does not say what worked before.
+/// If [`start`] fails, or the settings are invalid and no previous settings are stored.
 pub(crate) async fn first_start(
     site: Site,
     desired: &Desired,
@@ -88,7 +87,7 @@ pub(crate) async fn first_start(
     }
 }
 
-/// The settings that a part is to start with.
+/// Chooses a component's startup settings.
 pub(super) fn choose(
     part: Part,
     desired: &Desired,
@@ -100,7 +99,7 @@ pub(super) fn choose(
         None => (!has_data).then(|| harmless(part)),
     };
     match (desired.settings(part, last), otherwise) {
-        // The defaults cannot be what is wrong.
+        // The defaults need no fallback.
         (Some(config), _) if config.is_empty() => Ok(Choice::new(config, None)),
         (Some(config), otherwise) => Ok(Choice::new(config, otherwise)),
         (None, Some(config)) => Ok(Choice::new(config, None)),
@@ -115,7 +114,7 @@ pub(super) fn choose(
     }
 }
 
-/// Settings for a new folder until there are others: nothing that comes into it is deleted for its age.
+/// Returns interim settings for a new directory, with time-based retention disabled.
 fn harmless(part: Part) -> Config {
     match part {
         Part::Broker => [("log.retention.ms".to_owned(), "-1".to_owned())].into(),
@@ -124,7 +123,7 @@ fn harmless(part: Part) -> Config {
 }
 
 impl Desired {
-    /// The setting that an error names, if it names one that a file has.
+    /// Locates the manifest setting that `error` mentions, if any.
     fn blame(&self, error: &PlatformError) -> Option<Refusal> {
         let (origin, config) = self.config(error.part())?;
         let key = named_in(&error.to_string(), config)?;
@@ -132,7 +131,7 @@ impl Desired {
     }
 }
 
-/// The key that the message names. One key may be a part of another.
+/// Returns the key mentioned in `message`. One key may be a substring of another.
 pub(crate) fn named_in<'a>(message: &str, config: &'a Config) -> Option<&'a str> {
     let named = config.keys().filter(|key| message.contains(key.as_str()));
     named.max_by_key(|key| key.len()).map(String::as_str)

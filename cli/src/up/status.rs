@@ -1,8 +1,8 @@
-//! How an object is doing, in the words of its conditions on Kubernetes.
+//! Object status, named after the Kubernetes conditions.
 
 use super::object::Refusal;
 
-/// An object's state. `Stalled` means that somebody must change something, `Reconciling` that it will get there.
+/// An object's state. `Stalled` needs user action, while `Reconciling` resolves automatically.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum State {
     Reconciling,
@@ -20,13 +20,12 @@ impl State {
     }
 }
 
-/// A state and what is worth knowing beside it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Status {
     pub(crate) state: State,
-    /// A few words: what it waits for, how many records.
+    /// Short detail, such as a wait reason or record count.
     pub(crate) detail: String,
-    /// The part of the details that a person should know though the state stays the same.
+    /// Detail to report even if the state is unchanged.
     pub(crate) note: Option<String>,
 }
 
@@ -48,12 +47,12 @@ impl Status {
     }
 }
 
-/// `1 partition`, `2 partitions`.
+/// Formats a count: `1 partition`, `2 partitions`.
 pub(crate) fn count(number: u64, one: &str) -> String {
     if number == 1 { format!("1 {one}") } else { format!("{} {one}s", grouped(number)) }
 }
 
-/// Digits in groups of three, as people read them.
+/// Formats a number with thousands separators.
 pub(crate) fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut out = String::with_capacity(digits.len() + digits.len() / 3);
@@ -71,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_read_well() {
+    fn formats_numbers() {
         assert_eq!(count(1, "record"), "1 record");
         assert_eq!(count(0, "record"), "0 records");
         assert_eq!(count(1234567, "record"), "1,234,567 records");

@@ -1,4 +1,4 @@
-//! Descriptions in, plans and refusals out.
+//! Tests of planning and validation from manifests.
 
 mod applied_topics;
 mod apps;
@@ -30,7 +30,7 @@ use super::status::State;
 
 const HEAD: &str = "apiVersion: vltava.dev/v1alpha1\n";
 
-/// `pipeline.yaml` with `text`.
+/// Loads `text` as `pipeline.yaml`.
 fn desired(text: &str) -> Desired {
     let content: Content = Ok(Arc::from(text));
     Desired::resolve(load(&[(PathBuf::from("pipeline.yaml"), content)].into()))
@@ -40,7 +40,7 @@ fn planned(text: &str, actual: &Actual) -> Plan {
     plan(&desired(text), actual, &Memory::default(), &Running::default())
 }
 
-/// What each object is refused for, and documents without a name.
+/// Returns the errors of all objects and unidentified documents.
 fn refusals(text: &str, actual: &Actual) -> Vec<String> {
     let desired = desired(text);
     let plan = plan(&desired, actual, &Memory::default(), &Running::default());

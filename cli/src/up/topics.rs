@@ -1,19 +1,19 @@
-//! Whether a topic that somebody reads or writes is there, is coming, or is missed by nobody but the reader.
+//! Determines whether a referenced topic exists, is pending or is missing.
 
 use super::actual::Actual;
 use super::desired::{Desired, kafka_name_of};
 use super::object::{Kind, ObjectKey, Place, Refusal};
 
-/// How it stands with a topic.
+/// Availability of a topic.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Need {
     There,
-    /// Promised by a Topic object or by the file's next correction; what to tell meanwhile.
+    /// Expected from a Topic object, possibly after a fix. Holds the interim status message.
     Coming(String),
     Missing(Refusal),
 }
 
-/// Looks for `topic`, which the object at `place` names.
+/// Looks up `topic`, which is referenced at `place`.
 pub(crate) fn need(topic: &str, place: Place, desired: &Desired, actual: &Actual) -> Need {
     if actual.topics.contains_key(topic) {
         return Need::There;
@@ -21,7 +21,7 @@ pub(crate) fn need(topic: &str, place: Place, desired: &Desired, actual: &Actual
     if let Some(object) = desired.topic_object(topic) {
         return Need::Coming(format!("waiting for Topic/{}", object.name));
     }
-    // A refused Topic object may describe this very topic: its own refusal says what to do.
+    // An invalid Topic object may declare this topic and reports its own error.
     if desired.refused.contains_key(&ObjectKey::new(Kind::Topic, topic)) {
         return Need::Missing(Refusal::new(
             place,

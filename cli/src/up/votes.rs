@@ -1,7 +1,7 @@
-//! Gives a broker that got a new folder its vote back.
+//! Restores a broker's voter status after its directory is replaced.
 //!
-//! The metadata quorum knows a voter by its folder. The one that is lost still counts, and the new one does not vote: without
-//! this, the loss of a second folder would leave too few votes to elect anybody.
+//! The quorum identifies voters by directory id. The lost directory still counts and the new one
+//! cannot vote, so a second loss would leave no majority.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -11,30 +11,30 @@ use client::{Admin, Client, ClientConfig, ClientError, RaftVoter};
 
 use super::founding;
 
-/// Longest wait for the votes. The next start tries again.
+/// Timeout for the voter changes. The next start retries.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// Pause after a change that cannot be made yet: the new folder must have all metadata first.
+/// Retry interval while the new directory catches up on metadata.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// One change of who votes.
+/// A change to the voter set.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Change {
     Remove(RaftVoter),
     Add(RaftVoter),
 }
 
-/// The next change that lets every one of `own` vote in the place of its lost folder.
+/// Returns the next change needed to replace lost voters with `own`.
 pub(crate) fn next_change(voters: &[RaftVoter], own: &[RaftVoter]) -> Option<Change> {
     let change = |own: &RaftVoter| match voters.iter().find(|voter| voter.id == own.id) {
         None => Some(Change::Add(own.clone())),
-        // One that has no directory id yet is whichever folder comes first.
+        // A voter without a directory id matches the first directory to appear.
         Some(voter) if voter.directory_id.is_zero() || voter == own => None,
         Some(lost) => Some(Change::Remove(lost.clone())),
     };
     own.iter().find_map(change)
 }
 
-/// Lets the first `voters` brokers vote, those that the cluster began with. All brokers serve already, at `addrs`.
+/// Restores the initial `voters` brokers as voters. All brokers must be serving at `addrs`.
 pub(crate) async fn restore(data_dir: &Path, addrs: &[SocketAddr], voters: usize) {
     let own = |id: i32| {
         let directory = founding::property(&founding::folder(data_dir, id), "directory.id")?;
@@ -62,7 +62,7 @@ async fn change_all(admin: &Admin, own: &[RaftVoter], addrs: &[SocketAddr]) {
     }
 }
 
-/// True when nothing is left to change.
+/// Makes one change. Returns `true` if none remains.
 async fn change_one(
     admin: &Admin,
     own: &[RaftVoter],

@@ -1,21 +1,19 @@
-//! A file is cut at its `---` lines first, so that a mistake in one document leaves the others readable.
+//! Splits a file at `---` before parsing, so that a syntax error affects only one document.
 
 use std::borrow::Cow;
 
 use super::node::{Node, Position, Value};
 
-/// Deeper nesting than any object needs.
+/// Nesting limit, well above any realistic object.
 const MAX_DEPTH: usize = 64;
-/// Values and keys in one document.
+/// Maximum number of keys and values per document.
 const MAX_NODES: usize = 200_000;
 
-/// One document of a file that can be read.
 #[derive(Debug, Clone)]
 pub(crate) struct Document {
     pub(crate) root: Node,
 }
 
-/// A document that is no YAML.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("this is not valid YAML: {message}")]
 pub(crate) struct SyntaxError {
@@ -23,7 +21,7 @@ pub(crate) struct SyntaxError {
     pub(crate) message: String,
 }
 
-/// The documents of `text` in their order; empty ones are left out.
+/// Parses the non-empty documents of `text` in order.
 pub(crate) fn documents(text: &str) -> Vec<Result<Document, SyntaxError>> {
     cut(&with_line_feeds(text.strip_prefix('\u{feff}').unwrap_or(text)))
         .into_iter()
@@ -40,7 +38,7 @@ pub(crate) fn documents(text: &str) -> Vec<Result<Document, SyntaxError>> {
         .collect()
 }
 
-/// For YAML a carriage return ends a line, with or without a line feed after it; inside a text it is read as a line feed.
+/// Normalizes CR and CRLF to LF, as YAML specifies.
 fn with_line_feeds(text: &str) -> Cow<'_, str> {
     if text.contains('\r') {
         Cow::Owned(text.replace("\r\n", "\n").replace('\r', "\n"))
@@ -65,7 +63,7 @@ fn read(part: &str) -> Result<Node, SyntaxError> {
     })
 }
 
-/// The parser repeats the position and adds notes; one sentence is enough beside `file:line`.
+/// Drops the position and notes that the parser appends to its message.
 fn first_sentence(message: &str) -> String {
     let line =
         message.lines().find(|line| !line.trim().is_empty()).unwrap_or("it cannot be read").trim();
@@ -74,7 +72,7 @@ fn first_sentence(message: &str) -> String {
     line.trim_end_matches(['.', ':', ',']).to_owned()
 }
 
-/// (lines before the part, part). A marker line belongs to no part, but what follows `---` on its line does.
+/// Splits `text` into (line offset, part) pairs. Excludes markers but keeps text after `---`.
 fn cut(text: &str) -> Vec<(u32, &str)> {
     let mut parts = Vec::new();
     let (mut start, mut start_line) = (0, 0);
@@ -132,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_leaves_the_other_documents_readable() {
+    fn syntax_error_does_not_affect_other_documents() {
         let found = documents("a: 1\n---\nb: [1, 2\nc: 3\n---\nd: 4\n");
         assert_eq!(found.len(), 3);
         assert!(found[0].is_ok() && found[2].is_ok());
@@ -153,14 +151,14 @@ mod tests {
     }
 
     #[test]
-    fn a_key_given_twice_is_refused_at_its_line() {
+    fn rejects_duplicate_key_with_line() {
         let error = documents("a: 1\nb: 2\na: 3\n").remove(0).expect_err("twice");
         assert_eq!(error.at.line, 3);
         assert!(error.message.contains("duplicate"), "{}", error.message);
     }
 
     #[test]
-    fn aliases_cannot_blow_up() {
+    fn limits_alias_expansion() {
         let mut bomb = String::from("a0: &a0 [x, x, x, x, x, x, x, x, x, x]\n");
         for i in 1..12 {
             let item = format!("*a{}, ", i - 1).repeat(10);

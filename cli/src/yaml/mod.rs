@@ -1,10 +1,10 @@
-//! YAML in which every value remembers its line.
+//! YAML parsing with source positions.
 //!
-//! A file is cut into documents ([`documents`]), each is read into a tree of [`Node`]s that carry their positions,
-//! and typed objects are read from that tree ([`from_node`]), so that every refusal (a field that nobody knows, a
-//! number out of range, an expression that does not compile) can be told as `file:line`.
+//! [`documents`] parses each document into a tree of [`Node`]s with positions, and [`from_node`]
+//! deserializes it. Every error, such as an unknown field or invalid expression, can thus be
+//! reported as `file:line`.
 //!
-//! Must not know: Kubernetes, Kafka, the file system.
+//! This module must not depend on Kubernetes, Kafka or the file system.
 
 mod documents;
 mod node;

@@ -7,7 +7,7 @@ use serde_saphyr::Spanned;
 
 use super::path::Segment;
 
-/// Where a value begins in its file; both count from 1.
+/// One-based line and column at which a value starts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Position {
     pub(crate) line: u32,
@@ -27,7 +27,7 @@ impl Position {
     }
 }
 
-/// One YAML value and where it stands.
+/// A YAML value and its position.
 #[derive(Debug, Clone)]
 pub(crate) struct Node {
     pub(crate) at: Position,
@@ -56,7 +56,6 @@ pub(crate) struct Entry {
 }
 
 impl Node {
-    /// The value under `key`, when this is a mapping that has it.
     pub(crate) fn get(&self, key: &str) -> Option<&Node> {
         self.entry(key).map(|entry| &entry.node)
     }
@@ -75,8 +74,8 @@ impl Node {
         }
     }
 
-    /// The position that best fits `path`: of the value it names, or else of the deepest part of it that exists.
-    /// A mapping is pointed at by its key, which is the line that a reader looks for.
+    /// Returns the position of `path` or its deepest existing ancestor. A mapping is located at its
+    /// key.
     pub(crate) fn locate(&self, path: &[Segment]) -> Position {
         let (mut node, mut at) = (self, self.at);
         for segment in path {
@@ -93,7 +92,7 @@ impl Node {
                     let Some(item) = items.get(*index) else { return at };
                     (node, at) = (item, item.at);
                 }
-                // An expression language counts list items by their names, too: steps["words"].
+                // List items can also be addressed by name: steps["words"].
                 (Value::List(items), Segment::Key(name)) => {
                     let named = items
                         .iter()
@@ -107,7 +106,7 @@ impl Node {
         at
     }
 
-    /// Moves every position down; for a document that does not begin at the first line of its file.
+    /// Shifts all positions down, for a document that starts later in its file.
     pub(super) fn shift_lines(&mut self, lines: u32) {
         self.at.shift_lines(lines);
         match &mut self.value {

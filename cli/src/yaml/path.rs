@@ -1,6 +1,6 @@
-//! Paths into a document, as diagnostics write them: `pipelines[0].steps[1].filter.where`, `config["line.format"]`.
+//! Paths into a document, as diagnostics write them: `pipelines[0].steps[1].filter.where`,
+//! `config["line.format"]`.
 
-/// One step of a path.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Segment {
     Key(String),
@@ -13,8 +13,8 @@ impl Segment {
     }
 }
 
-/// Reads a path; what cannot be read as one ends it, since half a path still finds the right neighbourhood.
-/// A leading `$`, `.` or `/` is skipped and JSON pointers (`/pipelines/0/steps`) are understood.
+/// Parses the longest valid prefix of a path, which still gives an approximate location. Skips a
+/// leading `$`, `.` or `/` and accepts JSON pointers (`/pipelines/0/steps`).
 pub(crate) fn parse_path(path: &str) -> Vec<Segment> {
     if let Some(pointer) = path.strip_prefix('/') {
         return pointer.split('/').map(pointer_segment).collect();

@@ -1,5 +1,5 @@
-//! Typed objects from a [`Node`], strictly: a field that the type does not have is refused, as the API server of
-//! Kubernetes refuses it with `--validate=strict`, and every refusal points at the line that is wrong.
+//! Strict deserialization from a [`Node`]. Unknown fields are rejected, as with Kubernetes'
+//! `--validate=strict`, and every error has a line number.
 
 use std::fmt;
 
@@ -11,7 +11,7 @@ use serde::de::{
 use super::node::{Entry, Node, Position, Value};
 use super::suggest::nearest;
 
-/// Why a document is not an object of the type that it says it is.
+/// Error for a document that does not match its declared type.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub(crate) struct ShapeError {
@@ -27,7 +27,6 @@ impl ShapeError {
     }
 }
 
-/// Reads a `T` from `node`.
 pub(crate) fn from_node<T: DeserializeOwned>(node: &Node) -> Result<T, ShapeError> {
     T::deserialize(Reader { node, key: None })
 }
@@ -97,8 +96,7 @@ fn plain(found: &Unexpected<'_>) -> String {
     }
 }
 
-/// A deserializer over one node; `key` is where the key of this value stands, which is the better place to point at
-/// when the value is a mapping that lacks something.
+/// Deserializer of one node. `key` is the position of its key, used for missing-field errors.
 #[derive(Clone, Copy)]
 struct Reader<'n> {
     node: &'n Node,
@@ -228,7 +226,7 @@ impl<'de> SeqAccess<'de> for Items<'_> {
 struct Entries<'n> {
     entries: std::slice::Iter<'n, Entry>,
     value: Option<&'n Entry>,
-    /// The fields of the struct that is read; `None` for a map, whose keys are free.
+    /// Fields of the target struct, or `None` for a map.
     fields: Option<&'static [&'static str]>,
 }
 
@@ -365,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_what_is_right() {
+    fn deserializes_valid_input() {
         let spec = read(
             "partitions: 3\ntopicName: t\nconfig: {a.b: \"1\"}\nstate: paused\nsteps:\n- filter: {where: x}\n- count: {}\n",
         );
@@ -380,7 +378,7 @@ mod tests {
     }
 
     #[test]
-    fn refuses_with_the_line_and_what_to_do() {
+    fn errors_include_line_and_hint() {
         let cases = [
             (
                 "partitions: 3\npartitons: 4\n",

@@ -1,9 +1,9 @@
 //! "Did you mean …?"
 
-/// More edits than this are another word, not a typing error.
+/// Maximum edit distance of a typo.
 const MAX_EDITS: usize = 2;
 
-/// The candidate nearest to `word`, if it is near enough to be what was meant.
+/// Returns the candidate closest to `word`, if it is a plausible typo.
 pub(crate) fn nearest<'a>(
     word: &str,
     candidates: impl IntoIterator<Item = &'a str>,
@@ -17,7 +17,7 @@ pub(crate) fn nearest<'a>(
         .map(|(_, candidate)| candidate)
 }
 
-/// Levenshtein's distance, in characters.
+/// Returns the Levenshtein distance in characters.
 fn edits(a: &str, b: &str) -> usize {
     let b: Vec<char> = b.chars().collect();
     let mut row: Vec<usize> = (0..=b.len()).collect();
@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn finds_the_typing_error_and_nothing_else() {
+    fn suggests_only_for_typos() {
         let fields = ["partitions", "replicas", "config"];
         assert_eq!(nearest("partitons", fields), Some("partitions"));
         assert_eq!(nearest("Replicas", fields), Some("replicas"));

@@ -1,4 +1,4 @@
-//! `vltava app`: the tests that apps carry, their types, and their reset.
+//! `vltava app`: embedded tests, type checking and reset.
 
 use crate::process::{Example, Up, succeed, vltava};
 
@@ -14,7 +14,7 @@ fn the_examples_pass_their_own_tests() {
 }
 
 #[test]
-fn a_test_that_fails_says_what_came_instead() {
+fn failed_test_reports_actual_output() {
     let example = Example::copy("wordcount");
     let app = example.read("app.yaml");
     example.write("app.yaml", &app.replace("key: hello, value: 2}", "key: hello, value: 3}"));
@@ -26,7 +26,7 @@ fn a_test_that_fails_says_what_came_instead() {
 }
 
 #[test]
-fn an_app_that_does_not_compile_is_refused_with_its_line() {
+fn reports_compile_error_with_line() {
     let example = Example::copy("wordcount");
     let app = example.read("app.yaml");
     let line = 1 + app.lines().position(|line| line.contains("split")).expect("the expression");
@@ -44,7 +44,7 @@ fn an_app_that_does_not_compile_is_refused_with_its_line() {
 }
 
 #[test]
-fn a_misspelt_operation_is_refused_with_its_step_and_line() {
+fn reports_unknown_operation_with_step_and_line() {
     let example = Example::copy("wordcount");
     let app = example.read("app.yaml");
     let line = 1 + app.lines().position(|line| line.contains("count: {}")).expect("the step");
@@ -83,7 +83,7 @@ fn an_app_without_pipelines_needs_an_image_and_is_not_run_here() {
 }
 
 #[test]
-fn a_reset_is_refused_while_the_app_runs_and_a_dry_run_deletes_nothing() {
+fn reset_rejects_running_app_and_dry_run_deletes_nothing() {
     let example = Example::copy("wordcount");
     example.write("lines.txt", "quicksilver\n");
     let up = Up::start(["-f", example.folder(), "--ephemeral"]);
@@ -93,7 +93,7 @@ fn a_reset_is_refused_while_the_app_runs_and_a_dry_run_deletes_nothing() {
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.code() == Some(1) && said.contains("still has members"), "{said}");
 
-    // An app without workers, whose id is the beginning of the other's.
+    // An app without workers whose id is a prefix of the other's.
     let other = example.path("other.txt").display().to_string();
     example.write("other.txt", &example.read("app.yaml").replace("name: word-count", "name: word"));
     succeed(&["topic", "create", "word-counts-changelog", "-b", &kafka], "");

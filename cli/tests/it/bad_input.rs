@@ -1,4 +1,4 @@
-//! Objects that cannot work are refused with file, line and what to do; the others go on.
+//! Invalid objects are reported with file, line and a hint. Other objects keep running.
 
 use crate::examples::{count_words, last_counts};
 use crate::process::{Example, Up, vltava};
@@ -6,7 +6,7 @@ use crate::process::{Example, Up, vltava};
 const TOPIC: &str = "apiVersion: vltava.dev/v1alpha1\nkind: Topic\nmetadata: {name: NAME}\nspec:\n  clusterRef: {name: demo}\n";
 
 #[test]
-fn the_others_go_on_and_the_exit_code_tells() {
+fn valid_objects_run_and_exit_code_reports_errors() {
     let example = Example::copy("wordcount");
     let bad = |name: &str, line: &str| format!("{}{line}\n---\n", TOPIC.replace("NAME", name));
     let connector = "apiVersion: vltava.dev/v1alpha1\nkind: Connector\nmetadata: {name: lost}\nspec:\n  connectRef: {name: demo}\n  class: FileStreamSink\n  config:\n    file: lost.txt\n    topics: nowhere\n---\n";
@@ -52,7 +52,7 @@ fn partitions_cannot_be_reduced() {
 }
 
 #[test]
-fn broker_settings_that_do_not_work_are_refused_and_the_platform_runs_without() {
+fn platform_runs_without_invalid_broker_settings() {
     let example = Example::copy("wordcount");
     let cluster = example.read("cluster.yaml");
     example.write(
@@ -66,7 +66,7 @@ fn broker_settings_that_do_not_work_are_refused_and_the_platform_runs_without() 
 }
 
 #[test]
-fn connectors_run_on_after_an_edit_with_settings_that_do_not_work() {
+fn connectors_keep_running_after_invalid_settings_edit() {
     let example = Example::copy("wordcount");
     let cluster = example.read("cluster.yaml");
     let up = Up::start(["-f", example.folder(), "--ephemeral"]);
@@ -80,7 +80,7 @@ fn connectors_run_on_after_an_edit_with_settings_that_do_not_work() {
 }
 
 #[test]
-fn a_missing_path_and_a_missing_flag_are_told_at_once() {
+fn fails_fast_on_missing_path_or_flag() {
     let output = vltava(&["up", "-f", "no-such-folder", "--ephemeral"]);
     assert_eq!(output.status.code(), Some(1));
     assert_eq!(

@@ -5,7 +5,7 @@ use rustix::process::Signal;
 use crate::process::{Example, Up, succeed};
 
 #[test]
-fn brokers_whose_folders_are_gone_are_filled_from_the_others() {
+fn brokers_recover_lost_directories_from_replicas() {
     let example = Example::copy("wordcount");
     let data = example.data();
     let start = || Up::start(["--brokers", "3", "--data-dir", &data]);
@@ -19,7 +19,7 @@ fn brokers_whose_folders_are_gone_are_filled_from_the_others() {
     succeed(&["produce", "lines", "-b", &kafka], "one\ntwo\nthree\n");
     stop(up);
 
-    // One after the other: those that were filled have everything, and vote.
+    // Lose each in turn, which proves that recovered brokers have all data and vote.
     for lost in ["data/broker", "data/broker-1", "data/broker-2"] {
         std::fs::remove_dir_all(example.path(lost)).expect("removed");
         let up = start();
@@ -31,7 +31,7 @@ fn brokers_whose_folders_are_gone_are_filled_from_the_others() {
     }
 }
 
-/// Whether every replica of every topic has everything.
+/// Returns whether all replicas are in sync.
 fn are_in_sync(kafka: &str) -> bool {
     let topics = succeed(&["topic", "list", "--internal", "-b", kafka], "");
     topics.lines().skip(1).filter_map(|row| row.split_whitespace().next()).all(|topic| {

@@ -14,8 +14,8 @@ fn lines_and_edits_flow_through() {
     example.append("lines.txt", "quicksilver\n");
     example.wait_for_line(&up, "counts.txt", "quicksilver\t1");
 
-    // Another file for the results. The old task may write on until it is stopped, so lines come until the new one
-    // has one.
+    // Change the output file. The old task may keep writing, so append until the new one gets a
+    // line.
     let sink = example.read("sink.yaml");
     example.write("sink.yaml", &sink.replace("file: counts.txt", "file: others.txt"));
     up.wait_for("Connector/write-counts Reconciling: configure connector write-counts");
@@ -50,7 +50,7 @@ fn lines_and_edits_flow_through() {
 }
 
 #[test]
-fn that_a_corrected_file_is_read_again_is_said() {
+fn reports_rereading_of_edited_file() {
     let example = Example::copy("wordcount");
     example.write("lines.txt", "one\ntow\n");
     let up = Up::start(["-f", example.folder(), "--ephemeral"]);
@@ -63,7 +63,7 @@ fn that_a_corrected_file_is_read_again_is_said() {
 }
 
 #[test]
-fn a_wrong_edit_is_refused_and_what_runs_goes_on() {
+fn invalid_edit_is_rejected_and_pipeline_keeps_running() {
     let example = Example::copy("wordcount");
     let up = Up::start(["-f", example.folder(), "--ephemeral"]);
     up.wait_for("all 7 objects ready");
@@ -82,7 +82,7 @@ fn a_wrong_edit_is_refused_and_what_runs_goes_on() {
 }
 
 #[test]
-fn an_edit_that_the_state_cannot_survive_is_refused_until_the_step_is_renamed() {
+fn rejects_state_incompatible_edit_until_step_is_renamed() {
     let example = Example::copy("wordcount");
     example.write("lines.txt", "quicksilver\n");
     let up = Up::start(["-f", example.folder(), "--ephemeral"]);
@@ -107,7 +107,7 @@ fn an_edit_that_the_state_cannot_survive_is_refused_until_the_step_is_renamed() 
 }
 
 #[test]
-fn an_edit_that_joins_a_new_topic_with_other_partitions_is_refused_and_the_app_goes_on() {
+fn rejects_join_with_mismatched_partitions_and_keeps_app_running() {
     let example = Example::copy("wordcount");
     example.write("lines.txt", "quicksilver\n");
     let up = Up::start(["-f", example.folder(), "--ephemeral"]);
@@ -123,7 +123,7 @@ fn an_edit_that_joins_a_new_topic_with_other_partitions_is_refused_and_the_app_g
 }
 
 #[test]
-fn what_is_taken_out_of_the_files_stops_and_topics_stay() {
+fn removed_objects_stop_and_topics_are_retained() {
     let example = Example::copy("wordcount");
     let up = Up::start(["-f", example.folder(), "--ephemeral"]);
     let kafka = up.kafka();
@@ -141,7 +141,7 @@ fn what_is_taken_out_of_the_files_stops_and_topics_stay() {
 }
 
 #[test]
-fn a_topic_that_asks_for_it_is_deleted_with_its_object() {
+fn deletes_topic_with_its_object_when_enabled() {
     let example = Example::copy("wordcount");
     let (data, topics) = (example.data(), example.path("topics"));
     std::fs::create_dir(&topics).expect("made");
@@ -159,7 +159,7 @@ fn a_topic_that_asks_for_it_is_deleted_with_its_object() {
     up.signal(Signal::INT);
     assert!(up.end().0.success());
 
-    // Other files say nothing about it.
+    // Running with other files does not delete it.
     let up = Up::start(["-f", &other.display().to_string(), "--data-dir", &data]);
     up.wait_for("all 1 object ready");
     assert!(listed(&up).contains("scratch"));
@@ -187,7 +187,7 @@ fn a_topic_whose_object_comes_back_during_a_restart_is_kept() {
     let kafka = up.kafka();
     succeed(&["produce", "scratch", "-b", &kafka], "kept\n");
 
-    // Without the Cluster the platform restarts with the defaults, and without the Topic its topic goes.
+    // Removing the Cluster triggers a restart, and removing the Topic schedules its deletion.
     std::fs::remove_file(example.path("given/all.yaml")).expect("removed");
     let connect = up.wait_for("http://");
     let connect = connect.split("http://").nth(1).and_then(|rest| rest.split(' ').next());

@@ -1,10 +1,10 @@
-//! Both examples, run to their end, against counts made here.
+//! Runs both examples to completion and checks them against independent counts.
 
 use std::collections::BTreeMap;
 
 use crate::process::{Example, Up};
 
-/// What `tr`, `sort` and `uniq -c` would say of the text.
+/// Counts words as `tr`, `sort` and `uniq -c` would.
 pub(crate) fn count_words(text: &str) -> BTreeMap<String, u64> {
     let mut counts = BTreeMap::new();
     for word in text
@@ -17,7 +17,7 @@ pub(crate) fn count_words(text: &str) -> BTreeMap<String, u64> {
     counts
 }
 
-/// The last count of each key that the sink wrote.
+/// Returns the last count that the sink wrote for each key.
 pub(crate) fn last_counts(text: &str) -> BTreeMap<String, u64> {
     let pair = |line: &str| {
         let (key, count) = line.split_once('\t')?;
@@ -37,7 +37,7 @@ fn wordcount_counts_every_word_once() {
 }
 
 #[test]
-fn a_second_run_finds_nothing_to_do_and_a_longer_file_is_gone_on_with() {
+fn second_run_processes_only_appended_lines() {
     let example = Example::copy("wordcount");
     let args = ["-f", example.folder(), "--data-dir", &example.data(), "--once"];
     assert!(Up::start(args).end().0.success());

@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 
 use crate::process::{PATIENCE, Up};
 
-/// A `vltava connect`, and where its REST API is.
+/// Starts `vltava connect` and returns it with its REST address.
 fn worker(kafka: &str) -> (Up, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_vltava"));
     command.args(["connect", "--bootstrap", kafka, "--rest-listen", "127.0.0.1:0"]);
-    // `up` has a worker of its own.
+    // Avoid the group of the worker in `up`.
     command.args(["--group-id", "others"]);
     for topic in ["config", "offset", "status"] {
         command.args(["--set", &format!("{topic}.storage.topic=others-{topic}")]);

@@ -1,4 +1,4 @@
-//! The real binary, as a person runs it. Ports are free ones, folders are temporary, nothing waits for a fixed time.
+//! End-to-end tests of the binary, using free ports, temporary directories and no fixed sleeps.
 
 mod app;
 mod bad_input;

@@ -1,9 +1,9 @@
-//! `vltava plan` against a running platform: it tells, and changes nothing.
+//! `vltava plan` against a running platform.
 
 use crate::process::{Up, succeed, vltava};
 
 #[test]
-fn changes_are_told_by_text_and_exit_code_and_not_made() {
+fn reports_changes_in_output_and_exit_code_without_applying() {
     let up = Up::start(["--ephemeral"]);
     let kafka = up.kafka();
     let folder = tempfile::tempdir().expect("a folder");

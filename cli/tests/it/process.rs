@@ -1,4 +1,4 @@
-//! Starts `vltava` and watches what it says.
+//! Starts `vltava` and captures its output.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
@@ -6,7 +6,7 @@ use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::sync::{Arc, Condvar, Mutex};
 use std::time::{Duration, Instant};
 
-/// Far longer than anything takes; only a hang reaches it.
+/// Timeout that only a hung test reaches.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
 
 /// A running `vltava up`.
@@ -16,7 +16,7 @@ pub(crate) struct Up {
 }
 
 impl Up {
-    /// `vltava up` on free ports with these arguments.
+    /// Starts `vltava up` on free ports.
     pub(crate) fn start<S: AsRef<std::ffi::OsStr>>(args: impl IntoIterator<Item = S>) -> Self {
         let mut command = Command::new(env!("CARGO_BIN_EXE_vltava"));
         command.args(["up", "--kafka-port", "0", "--connect-port", "0"]).args(args);
@@ -43,7 +43,7 @@ impl Up {
         Self { child, said }
     }
 
-    /// Waits until a line that was said from the `from`th on contains `text`; returns the line and its number.
+    /// Waits for a line containing `text`, from line `from`. Returns its index and content.
     pub(crate) fn wait_for_from(&self, from: usize, text: &str) -> (usize, String) {
         let deadline = Instant::now() + PATIENCE;
         let mut lines = self.said.0.lock().expect("no panic while locked");
@@ -62,7 +62,7 @@ impl Up {
         self.wait_for_from(0, text).1
     }
 
-    /// How many lines were said so far.
+    /// Returns the number of output lines so far.
     pub(crate) fn lines(&self) -> usize {
         self.said.0.lock().expect("no panic while locked").len()
     }
@@ -71,7 +71,6 @@ impl Up {
         self.said.0.lock().expect("no panic while locked").join("\n")
     }
 
-    /// Where the broker of the platform listens.
     pub(crate) fn kafka(&self) -> String {
         let line = self.wait_for("Kafka ");
         line.split_whitespace().nth(1).expect("an address").to_owned()
@@ -83,13 +82,13 @@ impl Up {
         rustix::process::kill_process(pid, signal).expect("it runs");
     }
 
-    /// SIGKILL: no chance to put anything in order.
+    /// Sends SIGKILL.
     pub(crate) fn kill(mut self) {
         self.child.kill().expect("it runs");
         self.child.wait().expect("it ends");
     }
 
-    /// Waits for the end.
+    /// Waits for the process to exit.
     pub(crate) fn end(mut self) -> (ExitStatus, String) {
         let deadline = Instant::now() + PATIENCE;
         let status = loop {
@@ -112,7 +111,7 @@ impl Drop for Up {
     }
 }
 
-/// Runs `vltava` to its end with `input`.
+/// Runs `vltava` to completion with `input`.
 pub(crate) fn vltava_with(args: &[&str], input: &str) -> Output {
     let mut child = Command::new(env!("CARGO_BIN_EXE_vltava"))
         .args(args)
@@ -132,19 +131,19 @@ pub(crate) fn vltava_with(args: &[&str], input: &str) -> Output {
     output
 }
 
-/// Runs `vltava` to its end.
+/// Runs `vltava` to completion.
 pub(crate) fn vltava(args: &[&str]) -> Output {
     vltava_with(args, "")
 }
 
-/// Standard output of a command that must succeed.
+/// Runs a command, asserts success and returns its standard output.
 pub(crate) fn succeed(args: &[&str], input: &str) -> String {
     let output = vltava_with(args, input);
     assert!(output.status.success(), "{args:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).expect("text")
 }
 
-/// A folder with a copy of an example.
+/// A directory with a copy of an example.
 pub(crate) struct Example {
     folder: tempfile::TempDir,
 }
@@ -160,7 +159,7 @@ impl Example {
                     .expect("copied");
             }
         }
-        // Results of somebody who tried the example in place are no part of it.
+        // Discard output left by running the example in place.
         for result in ["counts.txt", "regions.txt"] {
             let _ = std::fs::remove_file(folder.path().join(result));
         }

@@ -3,7 +3,7 @@
 use crate::process::{Example, vltava};
 
 #[test]
-fn it_runs_or_is_refused_with_the_command_that_adds_it() {
+fn registry_runs_or_error_gives_build_command() {
     let example = Example::copy("orders");
     let file = example.path("cluster.yaml").display().to_string();
     let ports = ["--kafka-port=0", "--connect-port=0", "--registry-port=0"];

@@ -1,4 +1,4 @@
-//! Stops of every kind, and what the next start makes of them.
+//! Restarts after clean and unclean stops.
 
 use std::net::TcpListener;
 
@@ -8,7 +8,7 @@ use crate::examples::{count_words, last_counts};
 use crate::process::{Example, Up, vltava};
 
 #[test]
-fn signals_stop_cleanly_and_the_next_start_goes_on() {
+fn signals_stop_cleanly_and_next_start_resumes() {
     let example = Example::copy("wordcount");
     let args = ["-f", example.folder(), "--data-dir", &example.data()];
     for signal in [Signal::INT, Signal::TERM] {
@@ -26,7 +26,7 @@ fn signals_stop_cleanly_and_the_next_start_goes_on() {
 }
 
 #[test]
-fn a_folder_that_is_given_by_another_path_is_not_read_again() {
+fn does_not_reread_directory_passed_by_another_path() {
     let example = Example::copy("wordcount");
     let name = example.path("").file_name().expect("a name").to_owned();
     let other = example.path("..").join(name).display().to_string();
@@ -40,7 +40,7 @@ fn a_folder_that_is_given_by_another_path_is_not_read_again() {
 }
 
 #[test]
-fn a_folder_that_is_moved_with_its_data_is_not_read_again() {
+fn does_not_reread_directory_moved_with_its_data() {
     let example = Example::copy("wordcount");
     std::fs::create_dir(example.path("first")).expect("made");
     for name in ["app.yaml", "cluster.yaml", "sink.yaml", "source.yaml", "topics.yaml", "lines.txt"]
@@ -62,7 +62,7 @@ fn a_folder_that_is_moved_with_its_data_is_not_read_again() {
 }
 
 #[test]
-fn a_connector_goes_on_without_its_file_until_it_is_taken_out_of_given_ones() {
+fn connector_runs_until_removed_from_passed_files() {
     let example = Example::copy("wordcount");
     let data = example.data();
     let given = ["-f", example.folder(), "--data-dir", &data];
@@ -96,7 +96,7 @@ fn a_killed_process_loses_nothing() {
     for _ in 0..3 {
         let before = example.read("counts.txt").len();
         let up = Up::start(args);
-        // Some counts are out, so the kill falls into the middle of the work.
+        // Wait for some output so that the kill interrupts processing.
         example.wait_until(&up, "more counts", |example| example.read("counts.txt").len() > before);
         up.kill();
         example.append("lines.txt", &text);
@@ -113,7 +113,7 @@ fn a_killed_process_loses_nothing() {
 }
 
 #[test]
-fn a_second_instance_is_refused() {
+fn rejects_second_instance() {
     let example = Example::copy("wordcount");
     let up = Up::start(["--data-dir", &example.data()]);
     up.kafka();

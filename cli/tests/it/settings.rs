@@ -1,4 +1,4 @@
-//! Settings of the broker and of the Connect worker that do not work, over several starts.
+//! Invalid broker and Connect worker settings across restarts.
 
 use rustix::process::Signal;
 
@@ -17,7 +17,7 @@ fn connect(partitions: &str) -> String {
     )
 }
 
-/// How many partitions the broker gives a new topic.
+/// Returns the partition count that the broker gives a new topic.
 fn partitions(up: &Up, topic: &str) -> String {
     let kafka = up.kafka();
     succeed(&["topic", "create", topic, "-b", &kafka], "");
@@ -32,7 +32,7 @@ fn stop(up: Up) {
 }
 
 #[test]
-fn after_a_mistake_the_settings_stay_that_worked_last() {
+fn keeps_last_working_settings_after_error() {
     let example = Example::copy("wordcount");
     let (data, folder) = (example.data(), example.path("pipeline"));
     std::fs::create_dir(&folder).expect("made");
@@ -46,7 +46,7 @@ fn after_a_mistake_the_settings_stay_that_worked_last() {
     };
     stop(start("2", "1", "all 2 objects ready"));
 
-    // A mistake in one object does not touch the other one's settings.
+    // An error in one object does not affect the other's settings.
     let up = start("3", "none", "pipeline/connect.yaml:7: ");
     assert_eq!(partitions(&up, "first"), "3");
     stop(up);
@@ -60,7 +60,7 @@ fn after_a_mistake_the_settings_stay_that_worked_last() {
     assert_eq!(partitions(&up, "third"), "3");
     stop(up);
 
-    // As a release left the folder that did not keep them.
+    // Simulate a release that did not persist the settings.
     std::fs::remove_file(example.path("data/settings.json")).expect("removed");
     let output =
         vltava(&[&["up", "--kafka-port", "0", "--connect-port", "0"], &given[..]].concat());
@@ -74,7 +74,7 @@ fn connectors_wait_for_the_settings_of_the_first_connect() {
     let config = "  config:\n    key.converter: org.apache.kafka.connect.storage.StringConverter\n    value.converter: org.apache.kafka.connect.storage.StringConverter\n";
     for mistake in ["  confg: {}\n", "    status.storage.partitions: none\n"] {
         let example = Example::copy("wordcount");
-        // The source has no converters of its own.
+        // Make the source use the worker's converters.
         let source = example.read("source.yaml");
         let lines = source.lines().filter(|line| !line.contains("converter"));
         example.write("source.yaml", &lines.map(|line| format!("{line}\n")).collect::<String>());

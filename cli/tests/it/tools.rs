@@ -100,7 +100,7 @@ fn sorted(text: &str) -> Vec<String> {
 }
 
 #[test]
-fn what_is_wrong_is_one_sentence() {
+fn errors_are_one_sentence() {
     let up = Up::start(["--ephemeral"]);
     let kafka = up.kafka();
     for (args, begins) in [

@@ -1,7 +1,7 @@
-//! What applying files would change on a running cluster, without changing it.
+//! Previews the changes from applying manifests to a running cluster.
 //!
-//! [`see`] looks at the cluster over Kafka's protocol, [`topic`] compares (pure), [`report`] tells. Only topics can be seen that
-//! way; of the other kinds it is said that they were not compared.
+//! [`see`] queries the cluster over the Kafka protocol, [`topic`] compares and [`report`] prints.
+//! Only topics are visible this way. Other kinds are reported as not compared.
 
 mod report;
 mod see;
@@ -19,25 +19,24 @@ use super::start::named_in;
 pub(crate) use super::files::Files;
 pub(crate) use report::Report;
 
-/// What would become of one object.
+/// Effect of applying one object.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Outcome {
-    /// It is as described.
     Same,
-    /// It would be made; one line a property.
+    /// Would be created. One line per property.
     Create(Vec<String>),
-    /// It would be changed; one line a change.
+    /// Would be updated. One line per change.
     Change(Vec<String>),
-    /// It would be refused, and why.
+    /// Would be rejected for this reason.
     Refused(String),
-    /// It cannot be seen from here, and why.
+    /// Could not be compared for this reason.
     NotCompared(String),
 }
 
 /// Compares files with the cluster.
 ///
 /// # Errors
-/// If a file that is named cannot be read, or the cluster does not answer.
+/// If a file cannot be read or the cluster is unreachable.
 pub(crate) async fn preview(files: &[PathBuf], client: &Client) -> anyhow::Result<Report> {
     let mut contents = Files::new(files.to_vec());
     contents.refresh();
@@ -78,7 +77,7 @@ fn outcome(desired: &Desired, seen: &see::Seen, key: &ObjectKey) -> Outcome {
     }
 }
 
-/// Why no broker would start with a Cluster's config.
+/// Returns an error if brokers would reject a Cluster's config.
 fn refused_config(desired: &Desired, key: &ObjectKey) -> Option<Refusal> {
     let cluster = desired.cluster.as_ref().filter(|_| key.kind == Kind::Cluster)?;
     let config = &cluster.spec.config;
@@ -95,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_objects_of_a_list_are_compared_and_a_broker_s_config_is_checked() {
+    fn compares_list_items_and_validates_broker_config() {
         let text = "apiVersion: v1\nkind: List\nitems:\n\
                     - apiVersion: vltava.dev/v1alpha1\n  kind: Topic\n  metadata: {name: orders}\n\
                     \x20 spec: {clusterRef: {name: demo}}\n\

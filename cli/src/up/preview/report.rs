@@ -1,11 +1,11 @@
-//! Tells what would change, for people and for scripts.
+//! Output of a preview, for users and scripts.
 
 use std::io::{self, Write};
 
 use super::Outcome;
 use crate::visible;
 
-/// What would become of all objects.
+/// Outcomes of all objects.
 #[derive(Debug, Default)]
 pub(crate) struct Report {
     objects: Vec<(String, Outcome)>,
@@ -16,7 +16,7 @@ impl Report {
         self.objects.push((name, outcome));
     }
 
-    /// A document that does not say which object it is.
+    /// Adds the error of a document that does not identify an object.
     pub(crate) fn add_nameless(&mut self, refusal: String) {
         self.objects.push(("a document".to_owned(), Outcome::Refused(refusal)));
     }
@@ -25,17 +25,15 @@ impl Report {
         self.objects.iter().filter(|(_, outcome)| is(outcome)).count()
     }
 
-    /// Whether anything would be refused.
     pub(crate) fn is_refused(&self) -> bool {
         self.count(|outcome| matches!(outcome, Outcome::Refused(_))) > 0
     }
 
-    /// Whether anything would be made or changed.
     pub(crate) fn has_changes(&self) -> bool {
         self.count(|outcome| matches!(outcome, Outcome::Create(_) | Outcome::Change(_))) > 0
     }
 
-    /// Writes it: `+` is made, `~` is changed, `!` is refused, `?` was not compared.
+    /// Writes the report: `+` created, `~` changed, `!` rejected, `?` not compared.
     pub(crate) fn write(&self, to: &mut impl Write) -> io::Result<()> {
         for (name, outcome) in &self.objects {
             let name = visible::line(name);
@@ -71,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_report_names_everything_that_is_not_as_described() {
+    fn report_lists_every_difference() {
         let mut report = Report::default();
         let topic = |name: &str| format!("Topic/{name}");
         report.add(topic("a"), Outcome::Same);

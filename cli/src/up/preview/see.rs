@@ -1,44 +1,40 @@
-//! Looks at a cluster over Kafka's protocol.
+//! Queries cluster state over the Kafka protocol.
 
 use std::collections::BTreeMap;
 
 use client::{Admin, ClientError, ConfigEntry, TopicDescription, TopicPartition};
 use protocol::ErrorCode;
 
-/// What there is.
 #[derive(Debug, Default)]
 pub(super) struct Seen {
-    /// Brokers that answer for the cluster.
+    /// Number of live brokers.
     pub(super) brokers: usize,
-    /// By Kafka's name; only those that were asked about and exist.
+    /// The requested topics that exist, by Kafka name.
     pub(super) topics: BTreeMap<String, SeenTopic>,
 }
 
-/// A topic that exists.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct SeenTopic {
-    /// One entry a partition.
     pub(super) partitions: Vec<SeenPartition>,
-    /// Keys that the topic itself sets.
+    /// Topic-level overrides.
     pub(super) config: BTreeMap<String, String>,
 }
 
-/// A partition of it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct SeenPartition {
     pub(super) replicas: usize,
-    /// `None` if nobody could say.
+    /// `None` if the size is unknown.
     pub(super) bytes: Option<u64>,
 }
 
-/// Looks once.
+/// Fetches the state of the named topics.
 pub(super) async fn see(admin: &Admin, names: &[String]) -> Result<Seen, ClientError> {
     let brokers = admin.describe_cluster().await?.brokers.len();
     let mut seen = Seen { brokers, topics: BTreeMap::new() };
     if names.is_empty() {
         return Ok(seen);
     }
-    // A cluster that does not tell sizes is compared all the same.
+    // Sizes are optional for the comparison.
     let sizes = admin.partition_sizes().await.ok();
     let bytes = |topic: &str, partition: i32| {
         let key = TopicPartition::new(topic.to_owned(), partition);
@@ -59,7 +55,7 @@ pub(super) async fn see(admin: &Admin, names: &[String]) -> Result<Seen, ClientE
     Ok(seen)
 }
 
-/// The partitions, or `None` if there is no such topic.
+/// Returns the partitions, or `None` if the topic does not exist.
 fn partitions(
     topic: &TopicDescription,
     bytes: &impl Fn(&str, i32) -> Option<u64>,

@@ -1,4 +1,4 @@
-//! A Topic object beside the topic. Pure.
+//! Compares a Topic object with the actual topic, without I/O.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::up::status::count;
 
 const MIN_IN_SYNC: &str = "min.insync.replicas";
 
-/// What applying the object would do.
+/// Returns the effect of applying the object.
 pub(super) fn compare(
     declared: &Declared<TopicSpec>,
     seen: Option<&SeenTopic>,
@@ -50,7 +50,7 @@ fn wanted(number: i32) -> usize {
     usize::try_from(number).unwrap_or(0)
 }
 
-/// What Kafka or the operator would refuse: the field, and the sentence.
+/// Returns the field and message if Kafka or the operator would reject the spec.
 fn impossible(
     spec: &TopicSpec,
     seen: Option<&SeenTopic>,
@@ -73,7 +73,7 @@ fn impossible(
     let is_reduced =
         |seen: &SeenTopic| seen.partitions.iter().any(|p| p.replicas > wanted(replicas));
     if !seen.is_some_and(is_reduced) {
-        return None; // a partition with fewer replicas than the minimum goes by their number
+        return None; // The effective minimum ISR is capped at the replica count.
     }
     let min = spec.config.get(MIN_IN_SYNC).and_then(|min| min.parse::<i32>().ok());
     min.filter(|min| *min > replicas).map(|min| {
@@ -107,7 +107,7 @@ fn configs<'a>(
     set.chain(reset.map(|(key, before)| format!("{key}: {before} -> the cluster's default")))
 }
 
-/// The partitions that move for another number of replicas, and the bytes that are copied.
+/// Describes the partitions moved and bytes copied by a replication factor change.
 fn moves(partitions: &[SeenPartition], replicas: usize) -> Option<String> {
     let moving: Vec<_> = partitions.iter().filter(|p| p.replicas != replicas).collect();
     let before = moving.first()?.replicas;

@@ -10,7 +10,7 @@ use crate::up::status::Status;
 
 const NOTICE: &str = ", without TLS or logins: spec.security and spec.listeners are for Kubernetes";
 
-/// The object's status once the broker runs with `running`.
+/// Returns the Cluster's status when the broker runs with `running`.
 pub(crate) fn status(
     cluster: &Declared<ClusterSpec>,
     running: &BTreeMap<String, String>,
@@ -24,7 +24,7 @@ pub(crate) fn status(
     }
 }
 
-/// Whether the spec itself asks for protection.
+/// Returns whether the spec explicitly enables security.
 fn is_protected(spec: &ClusterSpec) -> bool {
     let security = spec.security.as_ref();
     !spec.listeners.is_empty() || security.is_some_and(|s| s.mode != Some(SecurityMode::Disabled))

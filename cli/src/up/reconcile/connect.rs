@@ -12,7 +12,7 @@ use crate::up::plan::Running;
 use crate::up::settings::Part;
 use crate::up::status::Status;
 
-/// The object's status once the worker runs with `running`.
+/// Returns the Connect's status when the worker runs with `running`.
 pub(crate) fn status(
     connect: &Declared<ConnectSpec>,
     running: &BTreeMap<String, String>,
@@ -25,10 +25,10 @@ pub(crate) fn status(
     }
 }
 
-/// What a new connector waits for before it may start, if it must wait for the worker's settings.
+/// Returns why a new connector must wait for the worker's settings, if it must.
 ///
-/// Until the first Connect works, the worker runs with the defaults. A source would write its records with their converters, and
-/// the records would stay in the topic after the correction.
+/// The worker uses defaults until the first valid Connect is applied. Records written with the
+/// default converters would stay in the topic.
 pub(crate) fn wait(
     connector: &Declared<ConnectorSpec>,
     desired: &Desired,

@@ -1,4 +1,4 @@
-//! Connectors: configured and kept in their state through the Connect worker.
+//! Reconciles connector configs and target states through the Connect worker.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -57,7 +57,7 @@ pub(crate) fn plan(
     }
 }
 
-/// Refuses a reference to a Secret or ConfigMap, unless this machine has such a folder of its own.
+/// Rejects a reference to a Secret or ConfigMap unless its directory exists locally.
 fn check_mounts(connector: &Declared<ConnectorSpec>) -> Result<(), Refusal> {
     let missing = [SECRETS_DIR, CONFIG_MAPS_DIR].into_iter().filter(|dir| !Path::new(dir).exists());
     for reference in missing.map(|dir| format!("${{dir:{dir}/")) {
@@ -72,8 +72,8 @@ fn check_mounts(connector: &Declared<ConnectorSpec>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// What the worker is given: the object's config, its class and tasks, and its file made absolute, for the worker
-/// does not know where the YAML stands.
+/// Returns the config for the worker, including class and task count. The file path is made
+/// absolute because the worker does not know the manifest's location.
 pub(crate) fn effective_config(connector: &Declared<ConnectorSpec>) -> BTreeMap<String, String> {
     let mut config = connector.spec.config.clone();
     config.insert("name".to_owned(), connector.name.clone());
@@ -85,7 +85,7 @@ pub(crate) fn effective_config(connector: &Declared<ConnectorSpec>) -> BTreeMap<
     config
 }
 
-/// What the connector's class says that it uses; files are named as in the YAML.
+/// Returns the resources that the connector's class declares, with paths as in the manifest.
 pub(super) fn uses(connector: &Declared<ConnectorSpec>) -> Uses {
     static PLUGINS: LazyLock<Plugins> = LazyLock::new(crate::plugins::all);
     let mut config = connector.spec.config.clone();
@@ -93,24 +93,24 @@ pub(super) fn uses(connector: &Declared<ConnectorSpec>) -> Uses {
     PLUGINS.uses(&config)
 }
 
-/// Topics that the connector writes, as far as its configuration shows.
+/// Returns the output topics known from the config.
 pub(crate) fn outputs(connector: &Declared<ConnectorSpec>) -> Vec<String> {
     uses(connector).topics_written
 }
 
-/// Topics that the connector reads, as far as its configuration shows.
+/// Returns the input topics known from the config.
 pub(crate) fn inputs(connector: &Declared<ConnectorSpec>) -> Vec<String> {
     read_topics(connector).into_iter().map(|(topic, _)| topic).collect()
 }
 
-/// Whether the connector reads topics that only the worker can name: by a pattern or a reference.
+/// Returns whether the inputs use a pattern or reference that only the worker can resolve.
 pub(crate) fn has_unknown_inputs(connector: &Declared<ConnectorSpec>) -> bool {
     let config = &connector.spec.config;
     config.get("topics.regex").is_some_and(|pattern| !pattern.trim().is_empty())
         || config.get("topics").is_some_and(|topics| topics.contains("${"))
 }
 
-/// A source reads no topics.
+/// Returns whether the connector is a source, meaning that it reads no topics.
 pub(crate) fn is_source(connector: &Declared<ConnectorSpec>) -> bool {
     !has_unknown_inputs(connector) && inputs(connector).is_empty()
 }
@@ -126,7 +126,7 @@ fn read_topics(connector: &Declared<ConnectorSpec>) -> Vec<(String, crate::up::o
         .collect()
 }
 
-/// Each is placed at the key whose value it is, if there is one.
+/// Returns the output topics, each located at its config key if there is one.
 fn written_topics(connector: &Declared<ConnectorSpec>) -> Vec<(String, crate::up::object::Place)> {
     let placed = |topic: String| {
         let keys = connector.spec.config.iter().filter(|(_, value)| value.trim() == topic);
@@ -137,12 +137,11 @@ fn written_topics(connector: &Declared<ConnectorSpec>) -> Vec<(String, crate::up
     outputs(connector).into_iter().map(placed).collect()
 }
 
-/// Whether the source asks the worker to create its topics (KIP-158).
+/// Returns whether the source enables topic creation (KIP-158).
 fn makes_topics(connector: &Declared<ConnectorSpec>) -> bool {
     connector.spec.config.keys().any(|key| key.starts_with("topic.creation."))
 }
 
-/// What the worker is asked for.
 pub(crate) fn target(state: ConnectorState) -> TargetState {
     match state {
         ConnectorState::Running => TargetState::Started,

@@ -8,7 +8,6 @@ use crds::connector::resource::ConnectorSpec;
 use crate::up::files::reason;
 use crate::up::object::{Declared, Refusal};
 
-/// Which way a file connector goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FileRole {
     Source,
@@ -24,7 +23,8 @@ fn role(connector: &Declared<ConnectorSpec>) -> Option<FileRole> {
     }
 }
 
-/// The file of a file connector, as an absolute path: the worker does not know where the YAML stands.
+/// Returns a file connector's role and absolute path. The worker cannot resolve manifest-relative
+/// paths.
 pub(crate) fn of(connector: &Declared<ConnectorSpec>) -> Option<(FileRole, PathBuf)> {
     let role = role(connector)?;
     let written = connector.spec.config.get("file").filter(|path| !path.is_empty())?;
@@ -32,7 +32,7 @@ pub(crate) fn of(connector: &Declared<ConnectorSpec>) -> Option<(FileRole, PathB
     Some((role, std::path::absolute(&path).unwrap_or(path)))
 }
 
-/// A file that cannot be read or written will not become so by waiting; the worker would only say it later.
+/// Rejects an inaccessible file early, before the worker would fail on it.
 pub(super) fn check(connector: &Declared<ConnectorSpec>) -> Result<(), Refusal> {
     let Some((role, path)) = of(connector) else { return Ok(()) };
     let refuse = |message: String| Err(connector.refuse(&["config", "file"], message));
@@ -62,7 +62,7 @@ pub(super) fn check(connector: &Declared<ConnectorSpec>) -> Result<(), Refusal> 
     }
 }
 
-/// Leaves `file` as the worker has it while both paths name the same file: a source's offsets are stored under its path.
+/// Keeps the worker's `file` value if it names the same file, because offsets are keyed by path.
 pub(super) fn keep_path(
     connector: &Declared<ConnectorSpec>,
     config: &mut BTreeMap<String, String>,
@@ -77,14 +77,14 @@ pub(super) fn keep_path(
     }
 }
 
-/// Whether `old` named the file that `path` names, and cannot be opened any more: such as `pipeline/../lines.txt` once `pipeline` has
-/// another name.
+/// Returns whether `old` is a stale path to the same file, such as `pipeline/../lines.txt` after
+/// `pipeline` is renamed.
 pub(crate) fn was_same_file(old: &Path, path: &Path) -> bool {
     let is_gone = old.parent().is_some_and(|folder| !folder.exists());
     is_gone && is_same_file(&without_parent_parts(old), path)
 }
 
-/// The path with each `..` and the folder before it taken out.
+/// Resolves `..` components lexically.
 fn without_parent_parts(path: &Path) -> PathBuf {
     let mut short = PathBuf::new();
     for part in path.components() {
@@ -98,8 +98,8 @@ fn without_parent_parts(path: &Path) -> PathBuf {
     short
 }
 
-/// Whether both absolute paths have the same last part, in the same folder. A link to the file counts as another file: it may
-/// point elsewhere tomorrow.
+/// Returns whether two absolute paths have the same directory and name. A symlink counts as a
+/// different file because its target can change.
 fn is_same_file(one: &Path, other: &Path) -> bool {
     let folder = |path: &Path| path.parent()?.canonicalize().ok();
     one.is_absolute()

@@ -1,5 +1,5 @@
-//! What is done for each kind, one file a kind, and [`file`] for the files of file connectors. Every `plan` is pure: what should
-//! be and what there is come in, changes and a status go out.
+//! One reconciler per kind, plus [`file`] for file connectors. Each `plan` is a pure function from
+//! desired and actual state to actions and a status.
 
 pub(crate) mod cluster;
 pub(crate) mod connect;

@@ -11,7 +11,6 @@ use crate::up::desired::Desired;
 use crate::up::object::{Declared, Kind, ObjectKey};
 use crate::up::status::Status;
 
-/// What the registry of this process does.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) enum RegistryState {
     #[default]
@@ -25,7 +24,7 @@ pub(crate) enum RegistryState {
     },
 }
 
-/// `None` if no SchemaRegistry can work as it is written.
+/// Plans the registry. Returns `None` if there is no valid SchemaRegistry.
 pub(crate) fn plan(
     desired: &Desired,
     actual: &Actual,
@@ -47,13 +46,14 @@ pub(crate) fn plan(
     Some((ObjectKey::new(Kind::SchemaRegistry, name.clone()), step))
 }
 
-/// The object of a registry that runs, if no file has a SchemaRegistry any more, not even one with a mistake.
+/// Returns the running registry's key if no SchemaRegistry, valid or not, is declared.
 pub(crate) fn taken_out(desired: &Desired, state: &RegistryState) -> Option<ObjectKey> {
     let RegistryState::Running { name, .. } = state else { return None };
     desired.registry_name().is_none().then(|| ObjectKey::new(Kind::SchemaRegistry, name.clone()))
 }
 
-/// Why a connector or app is not started yet, if it is among the `clients` of a registry that does not run: another server may have its port.
+/// Returns why one of the registry's `clients` must wait. Until the registry runs, another server
+/// may hold its port.
 pub(crate) fn wait<S>(
     (client, field): (&Declared<S>, &str),
     clients: &BTreeSet<String>,

@@ -18,16 +18,16 @@ use crate::up::status::{Status, count, grouped};
 use crate::up::topics::{self, Need};
 use crate::yaml::{Segment, parse_path};
 
-/// Why nothing here can run, draw or reset an app without pipelines.
+/// Error message for running, drawing or resetting an app without pipelines.
 pub(crate) const OWN_TOPOLOGY: &str = "the topology of this app is in its image: run the image's program, or apply the app to Kubernetes";
 
-/// An app whose description makes sense, ready to run.
+/// A validated app that is ready to run.
 #[derive(Clone)]
 pub(crate) struct DesiredApp {
     pub(crate) declared: Declared<StreamsAppSpec>,
     pub(crate) spec: Arc<AppSpec>,
     pub(crate) topology: Arc<streams::Topology>,
-    /// Differs whenever the description does.
+    /// Hash of the spec.
     pub(crate) fingerprint: u64,
 }
 
@@ -56,18 +56,18 @@ impl DesiredApp {
         written.unwrap_or_else(|| self.topology.default_commit_interval_ms())
     }
 
-    /// The app, if this version of it runs.
+    /// Returns the running app if it is this version.
     pub(crate) fn running<'a>(&self, actual: &'a Actual) -> Option<&'a ActualApp> {
         let found = actual.apps.get(&self.declared.name);
         found.filter(|found| found.version.fingerprint == self.fingerprint)
     }
 
-    /// Topics that the app reads, with the places that name them.
+    /// Returns the input topics and their source locations.
     fn inputs(&self) -> Vec<(&str, Place)> {
         self.spec.input_topics().map(|(path, topic)| (topic, self.place(&path))).collect()
     }
 
-    /// Topics that the app writes, with the places that name them.
+    /// Returns the output topics and their source locations.
     fn outputs(&self) -> Vec<(&str, Place)> {
         self.spec.output_topics().map(|(path, topic)| (topic, self.place(&path))).collect()
     }
@@ -80,7 +80,7 @@ impl DesiredApp {
         self.outputs().into_iter().map(|(topic, _)| topic.to_owned()).collect()
     }
 
-    /// The place of a path in the spec, such as `tests[0]`.
+    /// Returns the location of a spec path such as `tests[0]`.
     pub(crate) fn place(&self, path: &str) -> Place {
         place(&self.declared, path)
     }
@@ -92,7 +92,7 @@ fn place(app: &Declared<StreamsAppSpec>, path: &str) -> Place {
     app.origin.locate(&segments)
 }
 
-/// Checks the description down to its expressions.
+/// Validates and compiles the spec, including its expressions.
 pub(crate) fn compile(declared: Declared<StreamsAppSpec>) -> Result<DesiredApp, Refusal> {
     if declared.spec.has_own_topology() {
         return Err(declared.refuse(&[], OWN_TOPOLOGY));
@@ -118,7 +118,7 @@ pub(crate) fn compile(declared: Declared<StreamsAppSpec>) -> Result<DesiredApp, 
     }
 }
 
-/// All diagnostics as one refusal: the first gives the place, the others follow with theirs, one a line.
+/// Combines diagnostics into one error located at the first. The others follow, one per line.
 pub(crate) fn refusal(app: &Declared<StreamsAppSpec>, diagnostics: &[Diagnostic]) -> Refusal {
     let mut all = diagnostics.iter().map(|diagnostic| locate(app, diagnostic));
     let Some(mut first) = all.next() else { return app.refuse(&[], "the app does not compile") };
@@ -128,7 +128,7 @@ pub(crate) fn refusal(app: &Declared<StreamsAppSpec>, diagnostics: &[Diagnostic]
     first
 }
 
-/// A diagnostic inside an expression of several lines points at the line of the expression.
+/// Locates a diagnostic, down to the line within a multi-line expression.
 fn locate(app: &Declared<StreamsAppSpec>, diagnostic: &Diagnostic) -> Refusal {
     let mut place = place(app, &diagnostic.path);
     let lines_down = diagnostic.line.saturating_sub(1);
@@ -136,7 +136,7 @@ fn locate(app: &Declared<StreamsAppSpec>, diagnostic: &Diagnostic) -> Refusal {
     Refusal::new(place, diagnostic.message.clone())
 }
 
-/// `notes` gets what an edit does to the state.
+/// Plans an app, and adds an edit's effects on state to `notes`.
 pub(crate) fn plan(
     app: &DesiredApp,
     desired: &Desired,
@@ -170,7 +170,8 @@ pub(crate) fn plan(
     })
 }
 
-/// Starts the app, unless it would misread the state of the version that runs, or its topics' partitions do not fit. That one goes on then.
+/// Starts the app unless its state or partition counts are incompatible, in which case the current
+/// version keeps running.
 fn start(app: &DesiredApp, actual: &Actual, notes: &mut Vec<String>) -> Step {
     let (name, id) = (&app.declared.name, app.application_id());
     let running = actual.apps.get(name).map(|found| &found.version);
@@ -190,7 +191,7 @@ fn start(app: &DesiredApp, actual: &Actual, notes: &mut Vec<String>) -> Step {
     Step::act(Action::StartApp { app: Box::new(app.clone()) })
 }
 
-/// What people should know of an app though it runs.
+/// Returns additional status details of a running app.
 fn rest(found: &ActualApp) -> String {
     let failed = found.failed.as_ref().map(|(number, topic)| {
         format!(", {} could not be processed: see the topic {topic}", count(*number, "record"))

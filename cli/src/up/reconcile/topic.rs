@@ -1,4 +1,5 @@
-//! Topics: created, grown, configured; never shrunk, and kept when their object goes unless it said otherwise.
+//! Creates, expands and configures topics. Topics never shrink and are retained by default when
+//! their object is removed.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +11,7 @@ use crate::up::desired::kafka_name_of;
 use crate::up::object::{Declared, Refusal};
 use crate::up::status::{Status, count};
 
-/// `is_applied`: whether the object was applied to this very topic before.
+/// Plans a topic. `is_applied` is whether the object was applied to this topic before.
 pub(crate) fn plan(
     topic: &Declared<TopicSpec>,
     actual: Option<&ActualTopic>,
@@ -46,7 +47,7 @@ pub(crate) fn plan(
     Step::nothing(Status::ready(detail(actual, spec.replicas)))
 }
 
-/// The object must name the settings of a topic that it takes over where to clear them may be to lose records.
+/// Rejects adopting a topic if the spec omits configs whose reset could delete records.
 fn unnamed_cleanup(topic: &Declared<TopicSpec>, actual: &ActualTopic) -> Option<Refusal> {
     let found = topic.spec.unnamed_cleanup(&actual.config);
     if found.is_empty() {
@@ -61,7 +62,7 @@ fn unnamed_cleanup(topic: &Declared<TopicSpec>, actual: &ActualTopic) -> Option<
     Some(topic.refuse(&["config"], message))
 }
 
-/// What to set and what to take back so that the topic sets exactly `wanted`.
+/// Returns the configs to set and delete so that the overrides equal `wanted`.
 fn difference(
     wanted: &BTreeMap<String, String>,
     found: &BTreeMap<String, String>,

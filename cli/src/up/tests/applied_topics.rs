@@ -1,4 +1,4 @@
-//! Topics that were there before their objects, and which topics count as applied.
+//! Adoption of existing topics and tracking of applied topics.
 
 use std::time::{Duration, Instant};
 
@@ -8,14 +8,14 @@ const POLICY: (&str, &str) = ("cleanup.policy", "compact");
 const BYTES: (&str, &str) = ("retention.bytes", "-1");
 const TIME: (&str, &str) = ("retention.ms", "-1");
 
-/// A broker with the topic `lines` that has these settings.
+/// Returns a state in which the topic `lines` has `settings`.
 fn with_settings(settings: &[(&str, &str)]) -> Actual {
     let config = settings.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
     let found = ActualTopic { config: config.collect(), ..actual_topic(1) };
     Actual { topics: [("lines".into(), found)].into(), ..Actual::default() }
 }
 
-/// One pass over a Topic: what is changed. The memory is updated as after a pass.
+/// Runs one pass over a Topic, updates `memory` and returns the actions.
 fn pass(memory: &mut Memory, spec: &str, actual: &Actual) -> Vec<String> {
     let desired = desired(&topic("lines", spec));
     let plan = plan(&desired, actual, memory, &Running::default());
@@ -24,7 +24,7 @@ fn pass(memory: &mut Memory, spec: &str, actual: &Actual) -> Vec<String> {
 }
 
 #[test]
-fn a_topic_that_was_there_before_keeps_the_settings_that_delete_records_until_they_are_named() {
+fn adopted_topic_keeps_cleanup_configs_until_declared() {
     let actual = with_settings(&[POLICY, BYTES, TIME, ("segment.bytes", "1048576")]);
     let refused = |has: &str, place: &str| {
         format!(
@@ -48,7 +48,7 @@ fn a_topic_that_was_there_before_keeps_the_settings_that_delete_records_until_th
 }
 
 #[test]
-fn a_topic_is_noted_as_applied_once_it_is_as_described() {
+fn records_topic_as_applied_once_it_matches_spec() {
     let mut memory = Memory::default();
     let none: [&str; 0] = [];
     let mut passes = |spec: &str, actual: &Actual| {
@@ -61,18 +61,18 @@ fn a_topic_is_noted_as_applied_once_it_is_as_described() {
     assert_eq!(passes("  config: {retention.ms: -1}\n", &there), (vec![], 1));
     let reset = ["configure topic lines: retention.ms back to its default"];
     assert_eq!(passes("", &there).0, reset);
-    // It is refused, and still the object's own.
+    // The spec is rejected, but the object still owns the topic.
     let larger = Actual { topics: [("lines".into(), actual_topic(2))].into(), ..there.clone() };
     assert_eq!(passes("", &larger), (vec![], 1));
     assert_eq!(passes("", &there).0, reset);
-    // Another topic is not.
+    // It does not own another topic.
     let other = there.topics["lines"].clone();
     let other = Actual { topics: [("other".into(), other)].into(), ..Actual::default() };
     assert_eq!(passes("  topicName: other\n", &other).0, none);
 }
 
 #[test]
-fn a_topic_that_an_earlier_release_applied_goes_on() {
+fn topic_applied_by_earlier_release_stays_managed() {
     let folder = tempfile::tempdir().expect("a folder");
     let noted = r#"[{"kind":"Topic","name":"lines","file":"/pipeline.yaml"}]"#;
     std::fs::write(folder.path().join("applied.json"), noted).expect("written");
@@ -84,7 +84,7 @@ fn a_topic_that_an_earlier_release_applied_goes_on() {
 }
 
 #[test]
-fn a_topic_whose_object_is_away_for_a_moment_is_still_noted_as_applied() {
+fn topic_stays_applied_while_object_is_briefly_missing() {
     let mut memory = Memory::default();
     let there = with_settings(&[TIME]);
     pass(&mut memory, "  config: {retention.ms: -1}\n", &there);

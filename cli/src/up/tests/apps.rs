@@ -1,4 +1,4 @@
-//! Streams apps: what they wait for, and mistakes in them.
+//! Dependencies and validation of Streams apps.
 
 use super::*;
 
@@ -9,7 +9,7 @@ fn app(topic: &str, condition: &str) -> String {
 }
 
 #[test]
-fn apps_are_checked_down_to_their_expressions() {
+fn validates_app_expressions() {
     let actual = Actual {
         topics: [("lines".into(), actual_topic(1)), ("out".into(), actual_topic(1))].into(),
         ..Actual::default()
@@ -40,7 +40,7 @@ fn apps_are_checked_down_to_their_expressions() {
 }
 
 #[test]
-fn an_app_waits_for_topics_that_are_described() {
+fn app_waits_for_declared_topics() {
     let text = format!("{}{}{}", topic("lines", ""), topic("out", ""), app("lines", "value != ''"));
     let waiting = planned(&text, &Actual::default());
     let status = &waiting.statuses[&ObjectKey::new(Kind::StreamsApp, "words")];

@@ -1,4 +1,4 @@
-//! Which changes of a plan are made in one pass.
+//! Selection of the actions to run in a pass.
 
 use std::time::Instant;
 
@@ -8,7 +8,7 @@ use crate::up::apply::ApplyError;
 use crate::up::failures::Failures;
 
 #[test]
-fn a_restart_is_made_alone() {
+fn restart_runs_alone() {
     let (cluster, topic) =
         (ObjectKey::new(Kind::Cluster, "demo"), ObjectKey::new(Kind::Topic, "lines"));
     let restart = || Action::Restart { broker: [].into(), connect: [].into() };
@@ -23,7 +23,7 @@ fn a_restart_is_made_alone() {
     };
     assert_eq!(due(&failures), [vec![cluster.clone()], vec![topic.clone()]]);
 
-    // A restart that failed is not tried again, and does not hold up the others.
+    // A failed restart is not retried and does not block other actions.
     let error = ApplyError { message: "no".into(), transient: false, key: None };
     failures.add(cluster.clone(), &restart(), error, Instant::now());
     assert_eq!(due(&failures), [vec![topic.clone()], vec![cluster.clone()]]);

@@ -1,11 +1,11 @@
-//! Connectors: what they wait for, their paths and states, and mistakes in them.
+//! Dependencies, paths, states and validation of connectors.
 
 use connect::herder::TargetState;
 
 use super::*;
 use crate::up::reconcile::connector::effective_config;
 
-/// A folder with `lines.txt`, and a connector in a YAML file beside it.
+/// A directory with `lines.txt` and a connector manifest.
 struct Files {
     folder: tempfile::TempDir,
 }
@@ -33,7 +33,7 @@ pub(super) fn connector(name: &str, class: &str, state: &str, config: &str) -> S
     )
 }
 
-/// What is planned while the worker has `found` as the connector `read`, and the topic `lines` is there.
+/// Plans with `found` as the existing connector `read` and with the topic `lines` present.
 fn plan_beside(desired: &Desired, found: ActualConnector) -> Plan {
     let actual = Actual {
         topics: [("lines".into(), actual_topic(1))].into(),
@@ -90,7 +90,7 @@ fn connectors_wait_for_their_topics_and_get_absolute_paths() {
 }
 
 #[test]
-fn connectors_that_cannot_work_are_refused() {
+fn rejects_invalid_connectors() {
     let files = Files::new();
     let yaml = files.path("p.yaml");
     let cases = [
@@ -153,7 +153,7 @@ fn connectors_that_cannot_work_are_refused() {
 }
 
 #[test]
-fn a_file_that_is_named_by_another_path_stays_the_same_file() {
+fn equivalent_paths_refer_to_same_file() {
     let files = Files::new();
     std::fs::create_dir(files.folder.path().join("more")).expect("made");
     std::fs::write(files.folder.path().join("more/lines.txt"), "other\n").expect("written");
@@ -213,7 +213,7 @@ fn new_connectors_wait_for_the_settings_of_the_first_connect() {
 }
 
 #[test]
-fn state_is_kept_as_written() {
+fn reconciles_target_state() {
     let files = Files::new();
     let text = connector(
         "read",
@@ -225,7 +225,7 @@ fn state_is_kept_as_written() {
     let config = effective_config(&desired.connectors["read"]);
     let found = ActualConnector {
         config,
-        // As a worker leaves it that was stopped.
+        // The state left by a stopped worker.
         state: "UNASSIGNED".into(),
         tasks: vec!["UNASSIGNED".into()],
         ..Default::default()
@@ -255,7 +255,7 @@ fn a_connector_is_stopped_once_its_tasks_have_ended() {
 }
 
 #[test]
-fn a_wrong_edit_leaves_what_runs_alone() {
+fn invalid_edit_leaves_connector_running() {
     let mut memory = Memory::default();
     memory.remember(
         ObjectKey::new(Kind::Connector, "write"),
@@ -275,7 +275,7 @@ fn a_wrong_edit_leaves_what_runs_alone() {
 }
 
 #[test]
-fn several_workers_are_accepted_and_a_value_from_a_secret_is_refused() {
+fn accepts_multiple_workers_and_rejects_secret_reference() {
     let manual = include_str!("../../../../docs/guides/connect/kubernetes.md");
     let (example, _) = manual.split_once("```yaml\n").unwrap().1.split_once("```").unwrap();
     let refused = refusals(example, &Actual::default());
@@ -285,7 +285,7 @@ fn several_workers_are_accepted_and_a_value_from_a_secret_is_refused() {
 }
 
 #[test]
-fn a_connector_with_workers_runs_beside_the_others() {
+fn connector_with_dedicated_workers_runs_on_shared_worker() {
     let files = Files::new();
     let source =
         |name| connector(name, "FileStreamSource", "", "    file: lines.txt\n    topic: lines\n");

@@ -1,4 +1,4 @@
-//! What is seen of files that change.
+//! Detection of file changes.
 
 use super::topic;
 use crate::up::desired::Desired;
@@ -14,7 +14,7 @@ fn texts(files: &Files) -> Vec<String> {
 }
 
 #[test]
-fn sees_new_changed_and_removed_files_of_a_folder() {
+fn detects_added_changed_and_removed_files() {
     let folder = tempfile::tempdir().expect("a folder");
     let write = |name: &str, text: &str| {
         std::fs::write(folder.path().join(name), text).expect("written");
@@ -40,7 +40,7 @@ fn sees_new_changed_and_removed_files_of_a_folder() {
 }
 
 #[test]
-fn what_cannot_be_read_says_so() {
+fn reports_unreadable_files() {
     let folder = tempfile::tempdir().expect("a folder");
     let missing = folder.path().join("missing.yaml");
     let binary = folder.path().join("binary.yaml");
@@ -57,7 +57,7 @@ fn what_cannot_be_read_says_so() {
 }
 
 #[test]
-fn a_link_to_nothing_is_an_error_and_not_a_file_that_is_gone() {
+fn dangling_symlink_is_an_error_not_a_removal() {
     let folder = tempfile::tempdir().expect("a folder");
     let (link, target) = (folder.path().join("a.yaml"), folder.path().join("target"));
     std::fs::write(&target, "a: 1").expect("written");
@@ -76,7 +76,7 @@ fn a_link_to_nothing_is_an_error_and_not_a_file_that_is_gone() {
 }
 
 #[test]
-fn an_object_is_gone_once_its_file_is_or_is_read_without_it() {
+fn object_is_removed_when_file_is_deleted_or_omits_it() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = |name: &str| folder.path().join(name);
     let write = |name: &str, text: &str| std::fs::write(file(name), text).expect("written");
@@ -91,7 +91,7 @@ fn an_object_is_gone_once_its_file_is_or_is_read_without_it() {
         topics.map(|key| last.files.contains_key(&key))
     };
     assert_eq!(known(), [true, true]);
-    // It is no text for a moment, and then half a document.
+    // The file is briefly invalid UTF-8, then a partial document.
     std::fs::write(file("a.yaml"), [0xff, 0xfe]).expect("written");
     assert_eq!(known(), [true, true]);
     write("a.yaml", "kind: [");

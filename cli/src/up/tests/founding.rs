@@ -1,4 +1,4 @@
-//! What is known of a cluster from its folders.
+//! Cluster discovery from broker directories.
 
 use crate::up::founding::{Cluster, find, folder};
 
@@ -35,7 +35,7 @@ fn found(id: &str, voters: usize, joining: &[i32]) -> Result<Cluster, String> {
 }
 
 #[test]
-fn those_that_began_the_cluster_vote() {
+fn initial_brokers_are_voters() {
     let new = Data::new();
     let begun = new.find(3).unwrap();
     assert_eq!((begun.voters, begun.joining), (3, Vec::new()));
@@ -59,7 +59,7 @@ fn a_broker_that_lost_its_data_joins_the_others() {
 }
 
 #[test]
-fn nobody_begins_anew_where_most_votes_are_lost() {
+fn does_not_bootstrap_after_losing_majority_of_voters() {
     let one_of_three = Data::new().with(2, "x", &["t-0"]).voters("3");
     let error = one_of_three.find(3).unwrap_err();
     assert!(error.contains("2 of the 3") && error.contains("broker-1"), "{error}");

@@ -1,11 +1,11 @@
-//! What becomes of connectors when other files are given than in the run before.
+//! Connector handling when the `-f` paths change between runs.
 
 use std::time::Instant;
 
 use super::*;
 use crate::up::files::Files;
 
-/// A folder with a file in `pipeline`, which described the connector `in` in an earlier run.
+/// A directory whose manifest in `pipeline` declared the connector `in` in an earlier run.
 struct EarlierRun {
     folder: tempfile::TempDir,
     memory: Memory,
@@ -23,7 +23,7 @@ impl EarlierRun {
         Self { folder, memory }
     }
 
-    /// What a run with these paths changes, and what it says beside the statuses.
+    /// Returns the actions and notes of a run with `roots`.
     fn next(&mut self, roots: &[&str]) -> (Vec<String>, Vec<String>) {
         let mut files =
             Files::new(roots.iter().map(|root| self.folder.path().join(root)).collect());
@@ -43,7 +43,7 @@ impl EarlierRun {
 }
 
 #[test]
-fn a_connector_whose_file_is_not_given_goes_on_running_and_that_is_said() {
+fn keeps_and_reports_connector_whose_file_is_not_passed() {
     let mut run = EarlierRun::new("p.yaml");
     let note = format!(
         "connector in keeps running as described in {}/pipeline/p.yaml, which was not given; to \
@@ -56,14 +56,14 @@ fn a_connector_whose_file_is_not_given_goes_on_running_and_that_is_said() {
 }
 
 #[test]
-fn a_file_that_is_not_read_with_its_folder_is_not_given_with_it() {
+fn directory_does_not_cover_files_it_skips() {
     let mut run = EarlierRun::new(".hidden.yaml");
     assert!(run.next(&["pipeline"]).0.is_empty());
     assert_eq!(run.next(&["pipeline/.hidden.yaml"]).0, ["remove connector in"]);
 }
 
 #[test]
-fn a_connector_that_was_taken_out_of_what_is_given_is_removed() {
+fn deletes_connector_removed_from_passed_files() {
     let removed = (vec!["remove connector in".to_owned()], vec![]);
     let mut run = EarlierRun::new("p.yaml");
     std::os::unix::fs::symlink("pipeline", run.folder.path().join("link")).expect("linked");
@@ -77,7 +77,7 @@ fn a_connector_that_was_taken_out_of_what_is_given_is_removed() {
 }
 
 #[test]
-fn a_connector_goes_on_while_its_file_has_a_mistake_whatever_path_leads_there() {
+fn keeps_connector_with_invalid_file_under_any_path() {
     let mut run = EarlierRun::new("p.yaml");
     std::os::unix::fs::symlink("pipeline", run.folder.path().join("link")).expect("linked");
     std::fs::write(run.folder.path().join("pipeline/p.yaml"), "kind: [").expect("written");
@@ -86,9 +86,9 @@ fn a_connector_goes_on_while_its_file_has_a_mistake_whatever_path_leads_there() 
     }
 }
 
-/// As while a process has too many files open.
+/// This can happen when the process runs out of file descriptors.
 #[test]
-fn a_connector_goes_on_while_the_folder_with_a_link_to_its_file_cannot_be_read() {
+fn keeps_connector_while_symlink_directory_is_unreadable() {
     let mut run = EarlierRun::new("p.yaml");
     let folder = run.folder.path().join("pipeline");
     std::fs::rename(folder.join("p.yaml"), run.folder.path().join("shared.yaml")).expect("moved");

@@ -1,9 +1,9 @@
-//! What is remembered of objects over a restart.
+//! Persistence of applied objects across restarts.
 
 use super::*;
 
 #[test]
-fn remembers_over_a_restart() {
+fn applied_objects_survive_restart() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut memory = Memory::load(folder.path()).expect("nothing yet");
     let applied = Applied {
@@ -24,7 +24,7 @@ fn remembers_over_a_restart() {
 }
 
 #[test]
-fn a_spoilt_file_is_an_error_and_not_an_empty_memory() {
+fn corrupt_file_is_an_error() {
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("applied.json"), "{").expect("written");
     let error = Memory::load(folder.path()).expect_err("spoilt").to_string();

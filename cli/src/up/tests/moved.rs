@@ -1,11 +1,11 @@
-//! Sources whose folder was moved.
+//! Sources whose directory was moved.
 
 use super::connectors::connector;
 use super::*;
 use crate::up::moved::moved_to;
 
 #[test]
-fn a_source_is_moved_when_its_folder_was_moved_with_the_data() {
+fn detects_source_moved_with_data_directory() {
     let home = tempfile::tempdir().expect("a folder");
     let home = home.path().canonicalize().expect("a path");
     for folder in ["new/pipeline", "new/data", "there", "data"] {
@@ -25,14 +25,14 @@ fn a_source_is_moved_when_its_folder_was_moved_with_the_data() {
     assert!(is_moved("old", "new", "new/data"));
     assert!(is_moved("old/pipeline", "new/pipeline", "new/data"));
     assert!(is_moved("more/new", "new", "new/data"));
-    // Another folder with other lines, and the same data.
+    // A different project that shares the data directory.
     assert!(!is_moved("old", "new", "data"));
     assert!(!is_moved("there", "new", "new/data"));
     assert!(!is_moved("new", "new", "new/data"));
 }
 
 #[test]
-fn a_source_goes_on_when_the_folder_of_its_yaml_is_renamed_and_its_file_stays() {
+fn source_resumes_after_manifest_directory_is_renamed() {
     let home = tempfile::tempdir().expect("a folder");
     let home = home.path().canonicalize().expect("a path");
     for folder in ["input", "pipelines", "data"] {

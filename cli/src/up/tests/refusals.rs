@@ -1,9 +1,9 @@
-//! What is wrong with the files, and where it stands.
+//! Validation errors and their locations.
 
 use super::*;
 
 #[test]
-fn bad_input_is_refused_with_its_line_and_what_to_do() {
+fn rejects_invalid_input_with_line_and_hint() {
     let cases: &[(String, &[&str])] = &[
         (
             topic("lines", "  partitons: 3\n"),
@@ -101,7 +101,7 @@ fn bad_input_is_refused_with_its_line_and_what_to_do() {
 }
 
 #[test]
-fn what_is_not_yaml_is_refused_and_the_rest_of_the_file_goes_on() {
+fn invalid_yaml_does_not_affect_other_documents() {
     let text = format!("{}a: [1\n---\n{}", topic("first", ""), topic("second", ""));
     let desired = desired(&text);
     assert_eq!(desired.topics.keys().collect::<Vec<_>>(), ["first", "second"]);
@@ -113,7 +113,7 @@ fn what_is_not_yaml_is_refused_and_the_rest_of_the_file_goes_on() {
 }
 
 #[test]
-fn objects_of_others_are_noted_and_left_alone() {
+fn ignores_foreign_objects_with_note() {
     let desired = desired("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n");
     assert!(desired.keys().is_empty() && desired.anonymous.is_empty());
     assert_eq!(

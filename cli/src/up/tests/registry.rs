@@ -44,7 +44,7 @@ fn running() -> RegistryState {
 }
 
 #[test]
-fn it_follows_its_object_and_outlasts_a_mistake_in_it() {
+fn registry_follows_spec_and_survives_invalid_edit() {
     let start = ["start schema registry demo"];
     assert_eq!(actions(&planned_in(RegistryState::Stopped, &registry(""))), start);
     assert!(planned_in(running(), &registry("")).actions.is_empty());
@@ -100,7 +100,7 @@ fn a_port_that_is_taken_matters_only_with_a_registry() {
     assert_ne!(free_address((Ipv4Addr::LOCALHOST, 0).into(), false).expect("any").port(), 0);
 }
 
-/// What the next run reads of a registry that has run.
+/// Returns the registry record as the next run would load it.
 fn last_registry() -> Option<LastRegistry> {
     let folder = tempfile::tempdir().expect("a folder");
     let running = Running { registry: running(), ..Running::default() };
@@ -110,7 +110,7 @@ fn last_registry() -> Option<LastRegistry> {
 }
 
 #[test]
-fn the_port_is_needed_while_the_object_has_a_mistake_or_its_file_is_not_given() {
+fn port_is_needed_while_object_is_invalid_or_not_passed() {
     assert!(local(&registry("listeners: sideways")).needs_registry_port(None));
     let (last, not_given) = (last_registry(), Desired::default());
     assert!(!not_given.needs_registry_port(None));
@@ -121,7 +121,7 @@ fn the_port_is_needed_while_the_object_has_a_mistake_or_its_file_is_not_given() 
 }
 
 #[test]
-fn another_topic_is_refused_and_a_registry_that_runs_goes_on() {
+fn rejects_topic_change_and_keeps_registry_running() {
     let mut desired = local(&registry("schema.compatibility.level: full"));
     desired.refuse_other_registry_topic(last_registry().as_ref());
     assert!(desired.refused.is_empty());
@@ -137,7 +137,7 @@ fn another_topic_is_refused_and_a_registry_that_runs_goes_on() {
 }
 
 #[test]
-fn a_registry_and_its_address_outlast_a_file_that_is_saved_in_two_steps() {
+fn registry_and_address_survive_partial_file_write() {
     let roots = vec![absolute("pipeline.yaml".as_ref())];
     let mut desired = Desired { roots, ..desired(&connector(SERVICE)) };
     desired.note_absent_registry(&running());
@@ -156,7 +156,7 @@ fn a_registry_and_its_address_outlast_a_file_that_is_saved_in_two_steps() {
 }
 
 #[test]
-fn a_registry_runs_on_while_a_file_that_cannot_be_read_may_describe_it() {
+fn keeps_registry_while_unreadable_file_may_declare_it() {
     let roots = vec![absolute("pipeline.yaml".as_ref())];
     let desired = Desired { roots, ..desired("kind: [") };
     assert!(desired.may_be_refused(Kind::SchemaRegistry));
@@ -170,7 +170,7 @@ fn a_registry_runs_on_while_a_file_that_cannot_be_read_may_describe_it() {
 }
 
 #[test]
-fn another_server_at_the_last_address_is_refused_unless_a_registry_starts() {
+fn rejects_foreign_server_at_last_address_unless_registry_starts() {
     let other = TcpListener::bind("127.0.0.1:0").expect("a port");
     let (address, config) = (other.local_addr().expect("its address"), Default::default());
     let state = RegistryState::Running { name: "demo".into(), config, address };
@@ -200,7 +200,7 @@ fn an_app_gets_the_local_address_and_waits_for_its_registry() {
 }
 
 #[test]
-fn only_a_build_with_the_registry_takes_an_app_in_avro() {
+fn avro_app_requires_registry_feature() {
     let refused = desired(&app("avro")).refused;
     let names_feature = |refusal: &_| format!("{refusal}").contains("--features registry");
     let expected = if cfg!(feature = "registry") { vec![] } else { vec![true] };

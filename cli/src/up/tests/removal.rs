@@ -1,4 +1,4 @@
-//! What becomes of objects that no file describes any more.
+//! Removal of objects that are no longer declared.
 
 use std::time::{Duration, Instant};
 
@@ -7,7 +7,7 @@ use super::*;
 use crate::up::missing::GRACE;
 
 #[test]
-fn only_what_a_file_described_is_removed() {
+fn removes_only_previously_declared_objects() {
     let mut memory = Memory::default();
     remember(&mut memory, Kind::Connector, "ours", "pipeline.yaml", None);
     remember(&mut memory, Kind::Connector, "kept", "broken.yaml", None);
@@ -34,7 +34,7 @@ fn only_what_a_file_described_is_removed() {
 }
 
 #[test]
-fn a_connector_that_no_object_has_configured_is_kept() {
+fn keeps_unmanaged_connector() {
     let config = "    file: missing.txt\n    topic: lines\n";
     let text = connector("in", "FileStreamSource", "", config);
     let desired = |text: &str| {
@@ -48,7 +48,7 @@ fn a_connector_that_no_object_has_configured_is_kept() {
     memory.update(&desired(&text), &planned);
     let gone = plan(&desired(""), &actual, &memory, &Running::default());
     assert_eq!(actions(&gone), Vec::<String>::new());
-    // Once the worker has taken the configuration, the connector goes with its object.
+    // Once its config is applied, the connector is deleted with its object.
     planned.applied.insert(ObjectKey::new(Kind::Connector, "in"));
     memory.update(&desired(&text), &planned);
     memory.compare(&desired(""), Instant::now());
@@ -62,7 +62,8 @@ fn remember(memory: &mut Memory, kind: Kind, name: &str, file: &str, delete_topi
     memory.remember(ObjectKey::new(kind, name), applied);
 }
 
-/// Files, each with its text, out of which a Topic for `lines` that asked for its deletion is gone; `root` was given by `-f`.
+/// Manifests from which the Topic `lines`, with deletion enabled, was removed. `root` is the `-f`
+/// path.
 struct WithoutTopic {
     topic: &'static str,
     memory: Memory,
@@ -81,7 +82,7 @@ impl WithoutTopic {
         Self { topic, memory, root, began: Instant::now() }
     }
 
-    /// What is done with the topic after so many seconds, with these files.
+    /// Returns the topic's actions after `seconds`, given `files`.
     fn after(&mut self, seconds: u64, files: &[(&str, &str)]) -> Vec<String> {
         let contents = files.iter().map(|(path, text)| (PathBuf::from(path), Ok(Arc::from(*text))));
         let roots = vec![absolute(self.root.as_ref())];
@@ -95,13 +96,13 @@ impl WithoutTopic {
 }
 
 #[test]
-fn a_topic_is_deleted_when_its_object_has_been_missing_for_the_grace() {
+fn deletes_topic_after_grace_period() {
     let mut gone = WithoutTopic::new("pipeline");
     let empty = [("pipeline/topics.yaml", "")];
     assert!(gone.after(0, &empty).is_empty());
     assert!(gone.after(19, &empty).is_empty());
     assert_eq!(gone.after(20, &empty), ["delete topic lines"]);
-    // Back for a moment, such as in a file that is written in two steps.
+    // The object reappears briefly, as during a partial write.
     assert!(gone.after(21, &[("pipeline/topics.yaml", &topic("lines", ""))]).is_empty());
     assert!(gone.after(22, &empty).is_empty());
     assert!(gone.after(41, &[]).is_empty());
@@ -109,7 +110,7 @@ fn a_topic_is_deleted_when_its_object_has_been_missing_for_the_grace() {
 }
 
 #[test]
-fn the_clusters_own_topics_are_never_deleted() {
+fn never_deletes_internal_topics() {
     for (topic, _) in crds::topic::CLUSTER_TOPICS {
         let mut gone = WithoutTopic::of(topic, "pipeline");
         assert!(gone.after(0, &[]).is_empty() && gone.after(100, &[]).is_empty(), "{topic}");
@@ -117,7 +118,7 @@ fn the_clusters_own_topics_are_never_deleted() {
 }
 
 #[test]
-fn a_topic_whose_object_may_only_be_out_of_sight_is_kept() {
+fn keeps_topic_whose_object_may_be_in_unread_file() {
     for root in ["elsewhere", "pipeline/other.yaml", ".", "pipeline/topics.yaml/more"] {
         let mut gone = WithoutTopic::new(root);
         assert!(gone.after(0, &[]).is_empty() && gone.after(100, &[]).is_empty(), "{root}");
@@ -134,14 +135,14 @@ fn a_topic_whose_object_may_only_be_out_of_sight_is_kept() {
 }
 
 #[test]
-fn a_topic_that_another_object_describes_out_of_sight_is_kept() {
+fn keeps_topic_declared_by_other_object_in_unread_file() {
     let mut gone = WithoutTopic::new("pipeline");
     remember(&mut gone.memory, Kind::Topic, "same", "elsewhere/topics.yaml", Some("lines"));
     assert!(gone.after(0, &[]).is_empty() && gone.after(100, &[]).is_empty());
 }
 
 #[test]
-fn a_topic_whose_file_was_moved_into_a_folder_is_kept() {
+fn keeps_topic_whose_file_moved_to_subdirectory() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("topics.yaml");
     let mut memory = Memory::default();

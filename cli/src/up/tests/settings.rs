@@ -1,4 +1,4 @@
-//! Which settings the broker and the Connect worker get.
+//! Selection of broker and Connect worker settings.
 
 use std::time::{Duration, Instant};
 
@@ -8,7 +8,7 @@ use crate::up::start::{Choice, choose, named_in};
 
 const CLUSTER: &str = "apiVersion: vltava.dev/v1alpha1\nkind: Cluster\nmetadata: {name: a}\nspec:\n  config: {num.partitions: \"3\"}\n";
 
-/// `pipeline/cluster.yaml` with `text`; the folder was given by `-f`.
+/// Loads `text` as `pipeline/cluster.yaml`, with `-f` set to the directory.
 fn given(text: &str) -> Desired {
     let contents = [(PathBuf::from("pipeline/cluster.yaml"), Ok(Arc::from(text)))];
     Desired {
@@ -30,7 +30,7 @@ fn chosen(text: &str, last: Option<&Worked>, has_data: bool) -> Choice {
 }
 
 #[test]
-fn what_ran_last_stays_while_its_object_cannot_be_read() {
+fn keeps_last_settings_while_object_is_unreadable() {
     let kept = config(&[("log.retention.ms", "-1")]);
     let (ours, others) =
         (worked("pipeline/cluster.yaml", &kept), worked("elsewhere/cluster.yaml", &kept));
@@ -45,7 +45,7 @@ fn what_ran_last_stays_while_its_object_cannot_be_read() {
 }
 
 #[test]
-fn the_defaults_are_no_way_out_where_there_is_data() {
+fn does_not_fall_back_to_defaults_with_existing_data() {
     let described = config(&[("num.partitions", "3")]);
     assert_eq!(chosen(CLUSTER, None, true), Choice::new(described.clone(), None));
     let harmless = config(&[("log.retention.ms", "-1")]);
@@ -57,7 +57,7 @@ fn the_defaults_are_no_way_out_where_there_is_data() {
 }
 
 #[test]
-fn the_longest_key_that_is_named_is_to_blame() {
+fn attributes_error_to_longest_matching_key() {
     let config = config(&[("log.retention.ms", "x"), ("retention.ms", "1"), ("other", "2")]);
     assert_eq!(named_in("'log.retention.ms' is no number", &config), Some("log.retention.ms"));
     assert_eq!(named_in("the port is in use", &config), None);
@@ -72,7 +72,7 @@ fn new_broker_settings_restart_the_platform() {
 }
 
 #[test]
-fn settings_outlive_their_object_by_the_grace() {
+fn keeps_settings_during_grace_period() {
     let folder = tempfile::tempdir().expect("a folder");
     let running = Running { broker: config(&[("num.partitions", "3")]), ..Running::default() };
     let mut memory = Memory::default();

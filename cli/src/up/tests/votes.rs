@@ -1,4 +1,4 @@
-//! Who votes after a broker got a new folder.
+//! Voter changes after a broker's directory is replaced.
 
 use client::RaftVoter;
 use protocol::Uuid;
@@ -10,7 +10,7 @@ fn voter(id: i32, directory: u8) -> RaftVoter {
 }
 
 #[test]
-fn a_new_folder_votes_in_the_place_of_the_lost_one() {
+fn new_directory_replaces_lost_voter() {
     let own = [voter(0, 9), voter(1, 2), voter(2, 3)];
     let before = [voter(0, 1), voter(1, 2), voter(2, 3)];
     assert_eq!(next_change(&before, &own), Some(Change::Remove(voter(0, 1))));

@@ -32,7 +32,7 @@ fn change(spec: &str, seen: &SeenTopic) -> Vec<String> {
 }
 
 #[test]
-fn a_topic_that_is_missing_is_made_and_one_that_is_as_described_is_left_alone() {
+fn creates_missing_topic_and_skips_matching_topic() {
     let spec = "  partitions: 2\n  replicas: 3\n  config: {retention.ms: 5}\n";
     let made = Outcome::Create(
         ["partitions: 2", "replicas: 3", "retention.ms: 5"].map(str::to_owned).to_vec(),
@@ -43,7 +43,7 @@ fn a_topic_that_is_missing_is_made_and_one_that_is_as_described_is_left_alone() 
 }
 
 #[test]
-fn every_change_is_told_with_what_it_costs() {
+fn reports_each_change_with_its_cost() {
     let there = seen(&[1, 1], &[("retention.ms", "5"), ("cleanup.policy", "compact")]);
     let spec =
         "  partitions: 4\n  replicas: 3\n  config: {retention.ms: 6, segment.bytes: 1048576}\n";
@@ -60,7 +60,7 @@ fn every_change_is_told_with_what_it_costs() {
 }
 
 #[test]
-fn partitions_that_fit_already_do_not_move_and_unknown_sizes_are_not_zero() {
+fn matching_partitions_do_not_move_and_unknown_sizes_are_not_zero() {
     let mut there = seen(&[3, 1, 3], &[]);
     let spec = "  partitions: 3\n  replicas: 3\n";
     assert_eq!(
@@ -74,7 +74,7 @@ fn partitions_that_fit_already_do_not_move_and_unknown_sizes_are_not_zero() {
 }
 
 #[test]
-fn configs_that_a_broker_refuses_are_refused_with_their_line() {
+fn rejects_invalid_configs_with_line_number() {
     for (config, word) in [
         ("retention.ms: 7d", "retention.ms"),
         ("segment.bytes: 1Gi", "segment.bytes"),
@@ -88,14 +88,14 @@ fn configs_that_a_broker_refuses_are_refused_with_their_line() {
             }
             other => panic!("{config} is not rejected: {other:?}"),
         }
-        // The cluster may know more than this program: what it has already is left alone.
+        // The cluster may support configs that this binary does not, so existing ones are accepted.
         let (key, value) = config.split_once(": ").unwrap();
         assert_eq!(compare(&declared(&spec), Some(&seen(&[3], &[(key, value)])), 3), Outcome::Same);
     }
 }
 
 #[test]
-fn what_would_be_refused_is_told_with_its_line() {
+fn reports_rejections_with_line_number() {
     let too_few = "  partitions: 2\n  replicas: 1\n  config: {min.insync.replicas: 2}\n";
     for (spec, replicas, line, word) in [
         ("  partitions: 1\n", 1, 6, "cannot remove"),
@@ -110,7 +110,7 @@ fn what_would_be_refused_is_told_with_its_line() {
             other => panic!("not rejected: {other:?}"),
         }
     }
-    // Nothing is given up by the same setting for a topic that has no more replicas, or is new.
+    // The same setting is safe for a new topic or one that loses no replicas.
     assert!(matches!(compare(&declared(too_few), None, 3), Outcome::Create(_)));
     let there = seen(&[1, 1], &[]);
     assert_eq!(change(too_few, &there), ["min.insync.replicas: the cluster's default -> 2"]);
