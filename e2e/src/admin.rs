@@ -13,10 +13,10 @@ use crate::wait;
 
 const PORT: u16 = 9644;
 const MOVED: &str = "vltava_broker_reassignment_bytes_in_total ";
-/// Somebody must be, or become, the active controller.
+/// Allows time for a controller election.
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// What the brokers say of their cluster.
+/// A client for the brokers' admin API.
 #[derive(Debug, Clone, Copy)]
 pub struct Admin<'a> {
     namespace: &'a Namespace,
@@ -24,17 +24,17 @@ pub struct Admin<'a> {
 }
 
 impl<'a> Admin<'a> {
-    /// Of this Cluster.
+    /// Creates a client for this Cluster.
     pub fn of(namespace: &'a Namespace, brokers: Brokers<'a>) -> Self {
         Self { namespace, brokers }
     }
 
-    /// What the active controller answers to a GET, such as of `/safety/quorum`.
+    /// Sends a GET, such as `/safety/quorum`, to the active controller.
     pub fn get(&self, path: &str) -> Result<Value> {
         self.active("GET", path)
     }
 
-    /// What the active controller answers to a POST, such as of `/safety/evacuate?brokers=1`.
+    /// Sends a POST, such as `/safety/evacuate?brokers=1`, to the active controller.
     pub fn post(&self, path: &str) -> Result<Value> {
         self.active("POST", path)
     }
@@ -59,7 +59,7 @@ impl<'a> Admin<'a> {
         format!("/api/v1/namespaces/{}/pods/{pod}:{PORT}/proxy{path}", self.namespace.name())
     }
 
-    /// The data folder of a broker, as the quorum knows the one that it last heard of.
+    /// Returns the broker's data directory ID as last seen by the quorum.
     pub fn data_folder(&self, id: i32) -> Result<String> {
         let quorum = self.get("/safety/quorum")?;
         let lists = ["voters", "observers"].into_iter().filter_map(|list| quorum[list].as_array());
@@ -69,7 +69,7 @@ impl<'a> Admin<'a> {
         Ok(newest["directoryId"].as_str().unwrap_or_default().to_owned())
     }
 
-    /// Where all partitions are.
+    /// Returns the placement of all partitions.
     pub fn placement(&self) -> Result<Placement> {
         let pod = self.brokers.pods()?.into_iter().next().context("no brokers")?.name;
         let topic = |arguments: &[&str]| {
@@ -84,7 +84,7 @@ impl<'a> Admin<'a> {
         Ok(placement)
     }
 
-    /// UID of a broker's pod → bytes that it has taken as replicas of moves.
+    /// Returns the reassignment bytes received by each broker, keyed by pod UID.
     pub fn moved_bytes(&self) -> Result<BTreeMap<String, u64>> {
         let mut moved = BTreeMap::new();
         for pod in self.brokers.pods()? {

@@ -1,4 +1,4 @@
-//! A Cluster in a namespace: its brokers' pods, and waiting until they are what the object asks for.
+//! Helpers to manage a Cluster and its broker pods.
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
@@ -13,12 +13,12 @@ use crate::{process, vltava, wait};
 const DEADLINE: Duration = Duration::from_secs(400);
 /// Exit code of a plan that would change something.
 const CHANGES: i32 = 3;
-/// What a broker logs when it has registered, with its rack.
+/// The log line for broker registration, which includes the rack.
 const REGISTERED: &str = " registered broker_epoch=";
-/// SIGKILL at once, as when a node dies.
+/// Kills immediately, like a node failure.
 const WITHOUT_WARNING: [&str; 2] = ["--grace-period=0", "--force"];
 
-/// A Cluster by name.
+/// A handle to a Cluster.
 #[derive(Debug, Clone, Copy)]
 pub struct Brokers<'a> {
     namespace: &'a Namespace,
@@ -26,22 +26,22 @@ pub struct Brokers<'a> {
 }
 
 impl<'a> Brokers<'a> {
-    /// The Cluster of this name, which need not be there yet.
+    /// Creates a handle. The Cluster need not exist yet.
     pub fn of(namespace: &'a Namespace, name: &'a str) -> Self {
         Self { namespace, name }
     }
 
-    /// The Cluster's name.
+    /// Returns the Cluster's name.
     pub fn name(&self) -> &'a str {
         self.name
     }
 
-    /// Applies it. `config` is keys and values in YAML, such as `num.partitions: '2'`.
+    /// Applies the Cluster. `config` holds YAML entries such as `num.partitions: '2'`.
     pub fn apply(&self, replicas: usize, remove: &[i32], config: &[&str]) -> Result<()> {
         self.apply_with(replicas, remove, config, &[])
     }
 
-    /// The same with more fields of `spec.brokers`, such as `maxUnavailable: 2`.
+    /// Like `apply`, with extra `spec.brokers` fields such as `maxUnavailable: 2`.
     pub fn apply_with(
         &self,
         replicas: usize,
@@ -74,7 +74,7 @@ impl<'a> Brokers<'a> {
         yaml
     }
 
-    /// What `vltava plan --kubernetes` says that applying it would do. Fails unless it would change something.
+    /// Returns the output of `vltava plan --kubernetes`. Fails if there are no changes.
     pub fn foretold(&self, replicas: usize, remove: &[i32], config: &[&str]) -> Result<String> {
         let mut file = tempfile::Builder::new().suffix(".yaml").tempfile()?;
         file.write_all(self.yaml(replicas, remove, config, &[]).as_bytes())?;
@@ -85,23 +85,23 @@ impl<'a> Brokers<'a> {
         Ok(finished.stdout)
     }
 
-    /// `kubectl scale`.
+    /// Runs `kubectl scale`.
     pub fn scale(&self, replicas: usize) -> Result<()> {
         let replicas = format!("--replicas={replicas}");
         self.namespace.kubectl(&["scale", "cluster", self.name, &replicas], "").map(drop)
     }
 
-    /// The brokers' pods, sorted by name.
+    /// Returns the broker pods, sorted by name.
     pub fn pods(&self) -> Result<Vec<Pod>> {
         self.namespace.pods("broker")
     }
 
-    /// Name of a broker's pod.
+    /// Returns a broker's pod name.
     pub fn pod_name(&self, id: i32) -> String {
         format!("{}-{id}-0", self.name)
     }
 
-    /// Pod → zone of its node, for those whose nodes are in one.
+    /// Returns the zone of each pod whose node has one.
     pub fn zones(&self) -> Result<BTreeMap<String, String>> {
         let mut zones = BTreeMap::new();
         for (node, pods) in self.nodes()? {
@@ -112,7 +112,7 @@ impl<'a> Brokers<'a> {
         Ok(zones)
     }
 
-    /// Pod → rack that its broker has registered with last, for those that have one.
+    /// Returns the last registered rack of each pod that has one.
     pub fn racks(&self) -> Result<BTreeMap<String, String>> {
         let mut racks = BTreeMap::new();
         for pod in self.pods()? {
@@ -126,7 +126,7 @@ impl<'a> Brokers<'a> {
         Ok(racks)
     }
 
-    /// Node → pods on it.
+    /// Returns the pods on each node.
     pub fn nodes(&self) -> Result<BTreeMap<String, Vec<String>>> {
         let mut nodes: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for pod in self.pods()? {
@@ -137,7 +137,7 @@ impl<'a> Brokers<'a> {
         Ok(nodes)
     }
 
-    /// The object's condition Ready: its reason and message.
+    /// Returns the reason and message of the `Ready` condition.
     pub fn says(&self) -> Result<(String, String)> {
         let object = self.namespace.object(&format!("cluster/{}", self.name))?;
         let ready = condition(&object, "Ready").context("it has no condition Ready")?;
@@ -145,7 +145,7 @@ impl<'a> Brokers<'a> {
         Ok((text("reason"), text("message")))
     }
 
-    /// Waits until the object gives this reason for its condition Ready, and this part of a message.
+    /// Waits until `Ready` has this reason and its message contains `part`.
     pub fn until_says(&self, reason: &str, part: &str) -> Result<String> {
         wait::until(&format!("the reason {reason}, {part:?}"), DEADLINE, || {
             let (found, message) = self.says()?;
@@ -154,13 +154,13 @@ impl<'a> Brokers<'a> {
         })
     }
 
-    /// Waits until the object is Ready, with so many brokers, and nothing is on its way.
+    /// Waits until the Cluster is Ready with this many brokers and no operation in progress.
     pub fn wait_until_ready(&self, brokers: usize) -> Result<()> {
         wait::until(&format!("{brokers} brokers, Ready"), DEADLINE, || {
             self.namespace.is_ready(&format!("cluster/{}", self.name))?;
             let names: Vec<String> = self.pods()?.into_iter().map(|pod| pod.name).collect();
             ensure!(names.len() == brokers, "there are {names:?}");
-            // The object may not say yet that one has just been killed.
+            // The status may not reflect a recent kill yet.
             for name in names {
                 let ready = condition(&self.pod(&name)?, "Ready").map(|of| of["status"] == "True");
                 ensure!(ready == Some(true), "{name} is not ready");
@@ -169,14 +169,14 @@ impl<'a> Brokers<'a> {
         })
     }
 
-    /// Kills a pod by name as soon as there is one.
+    /// Kills a pod as soon as it exists.
     pub fn kill(&self, pod: &str) -> Result<()> {
         let delete = [&["delete", "pod", pod][..], &WITHOUT_WARNING].concat();
         wait::until(&format!("pod {pod}"), DEADLINE, || self.namespace.kubectl(&delete, ""))
             .map(drop)
     }
 
-    /// Kills a pod and waits until another one takes up its volume.
+    /// Kills a pod and waits until its replacement takes over the volume.
     pub fn replace(&self, pod: &str) -> Result<()> {
         let uid = |pods: &[Pod]| pods.iter().find(|p| p.name == pod).map(|p| p.uid.clone());
         let old = uid(&self.pods()?).context("no such pod")?;
@@ -188,7 +188,7 @@ impl<'a> Brokers<'a> {
         })
     }
 
-    /// A pod as JSON.
+    /// Returns a pod as JSON.
     pub fn pod(&self, name: &str) -> Result<Value> {
         self.namespace.object(&format!("pod/{name}"))
     }

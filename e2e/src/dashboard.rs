@@ -1,4 +1,4 @@
-//! `examples/dashboard`: its script must show what a plain loop makes of the orders.
+//! Checks the `examples/dashboard` script against a reference computation.
 
 use std::cmp::Reverse;
 use std::process::Command;
@@ -11,7 +11,7 @@ use crate::kubectl::repository;
 use crate::text::Counts;
 use crate::{process, wait};
 
-/// An order whose product would clear a terminal.
+/// An order whose product name contains a terminal escape sequence.
 pub const LATER_ORDER: &str =
     "{\"time\": \"2025-03-01T10:06:30Z\", \"product\": \"<b>\\u001b[2J tea\", \"cents\": 99000}\n";
 
@@ -20,7 +20,7 @@ const DEADLINE: Duration = Duration::from_secs(120);
 /// The label and value of each bar, from top to bottom.
 type Bars = Vec<(String, u64)>;
 
-/// Waits until the script, given these arguments, shows these orders: at most ten products, in at most ten minutes.
+/// Waits until the script shows `orders`, which may span at most ten products and ten minutes.
 pub fn wait_until_it_shows(arguments: &[&str], orders: &str) -> Result<()> {
     let expected = expected(orders)?;
     wait::until("the dashboard", DEADLINE, || {

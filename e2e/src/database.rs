@@ -1,4 +1,5 @@
-//! A database server with TLS on a free loopback port. It ends with this process, however that ends, so tests may share it.
+//! A TLS database server on a free loopback port. It always exits with this process, so tests can
+//! share it.
 
 use std::io::Write as _;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
@@ -13,7 +14,7 @@ use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, 
 use crate::postgres::{self, NOBODY, as_user};
 use crate::{process, vltava, wait};
 
-/// Runs the server until standard input has a line, or closes. Then the files go too.
+/// Runs the server until stdin receives a line or closes. Closing also deletes the files.
 const GUARD: &str = r#""$@" >>log 2>&1 </dev/null & read -r keep; kill -$SIGNAL $!; wait; [ "$keep" ] || rm -rf "$PWD""#;
 
 /// `admin` needs no password.
@@ -22,18 +23,19 @@ const ACCESS: &str = "host all admin 127.0.0.1/32 trust\nhost all all 127.0.0.1/
 #[derive(Debug)]
 pub struct DatabaseServer {
     pub port: u16,
-    /// With `log`, `ca.pem`, which has signed the server's certificate for the name `localhost`, and `stranger.pem`, which has not.
+    /// Contains `log`, `ca.pem` (the issuer of the server's `localhost` certificate) and
+    /// `stranger.pem` (an unrelated CA).
     pub dir: PathBuf,
     user: Option<u32>,
     /// The program and its options.
     line: Vec<String>,
-    /// What ends the server and its children at once.
+    /// The signal that immediately stops the server and its children.
     signal: &'static str,
     guard: Option<Child>,
 }
 
 impl DatabaseServer {
-    /// With its files in a new folder in `parent`. None of these functions waits until the server answers.
+    /// Starts PostgreSQL in a new directory under `parent`. No constructor waits for readiness.
     pub fn postgres(parent: &Path, options: &str) -> Result<Self> {
         let (server, programs) = (Self::new(parent, "QUIT")?, postgres::programs()?);
         server.prepare(
@@ -46,7 +48,7 @@ impl DatabaseServer {
         server.serve(&programs.join("postgres"), &format!("{common} {options}"))
     }
 
-    /// MariaDB, unless the program of MySQL is given. `root` needs no password.
+    /// Starts MariaDB, or MySQL if `mysqld` is given. `root` needs no password.
     pub fn mysql(parent: &Path, mysqld: Option<&Path>, options: &str) -> Result<Self> {
         let server = Self::new(parent, "KILL")?;
         let dir = server.dir.display();
@@ -73,7 +75,7 @@ impl DatabaseServer {
         server.serve(program, &options)
     }
 
-    /// Ends it as a crash would, and keeps its files.
+    /// Simulates a crash, keeping the data.
     pub fn kill(&mut self) -> Result<()> {
         let mut guard = self.guard.take().context("the server does not run")?;
         writeln!(guard.stdin.take().context("the guard has no input")?, "keep")?;
@@ -97,7 +99,7 @@ impl DatabaseServer {
 
     fn new(parent: &Path, signal: &'static str) -> Result<Self> {
         let dir = tempfile::Builder::new().prefix("database-").tempdir_in(parent)?.keep();
-        // MySQL stays root, because its program may lie where nobody else can read.
+        // MySQL runs as root, since its binary may be unreadable for other users.
         let user = (dir.metadata()?.uid() == 0 && signal == "QUIT").then_some(NOBODY);
         chown(&dir, user, user)?;
         let server =

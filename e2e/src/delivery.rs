@@ -1,4 +1,5 @@
-//! Numbered records go through a connector while its worker is killed, its network is cut, and its server is restarted or has a full disk.
+//! Checks a connector's delivery guarantee under worker kills, network partitions, server restarts
+//! and full disks.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -12,7 +13,7 @@ use crate::link::{Carries, Link};
 use crate::platform::{DEADLINE, Part, Platform};
 use crate::wait;
 
-/// Records that are written at once.
+/// Records per write.
 const STEP: u64 = 1000;
 /// How long a fault lasts.
 const OUTAGE: Duration = Duration::from_secs(3);
@@ -32,36 +33,36 @@ enum Fault {
     DiskFull,
 }
 
-/// A connector that runs already, and the server that it works with.
+/// A running connector and its external server.
 pub trait Route {
-    /// Whether records go from Kafka to the server. Only then they are also written while the server is down or full.
+    /// Returns whether this is a sink. Only sinks get input while the server is down or full.
     fn is_sink(&self) -> bool;
 
-    /// Writes a record for each number, where the connector reads. It does not go through the link.
+    /// Writes a record per number to the connector's input, bypassing the link.
     fn write(&mut self, platform: &Platform, numbers: Range<u64>) -> Result<()>;
 
-    /// The numbers of all records that have arrived, each as often as it is there. It does not go through the link.
+    /// Returns the numbers of all delivered records, including duplicates. Bypasses the link.
     fn arrived(&mut self, platform: &Platform) -> Result<Vec<u64>>;
 
-    /// What the connector reaches the server by.
+    /// Returns the proxy between the connector and the server.
     fn link(&self) -> &Link;
 
-    /// Where the server has its data.
+    /// Returns the server's data disk.
     fn disk(&self) -> &Disk;
 
-    /// SIGKILL.
+    /// Kills the server with SIGKILL.
     fn kill_server(&mut self) -> Result<()>;
 
-    /// Starts it with its data and address, and waits until it serves.
+    /// Restarts the server with the same data and address, and waits until it is ready.
     fn start_server(&mut self) -> Result<()>;
 
-    /// Does what the server's operator must do when a full disk has room again.
+    /// Performs any manual recovery needed after disk space is freed.
     fn recover_from_full_disk(&mut self) -> Result<()> {
         Ok(())
     }
 }
 
-/// After each fault, everything must arrive as promised, and nobody restarts a task by hand.
+/// Checks that the guarantee holds after each fault, without manual task restarts.
 pub fn check(platform: &mut Platform, route: &mut dyn Route, promise: Promise) -> Result<()> {
     use Fault::*;
     let mut run = Run { platform, route, written: 0 };
@@ -124,7 +125,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Returns how many records are there too often.
+    /// Returns the number of duplicates.
     fn wait_for_all(&mut self, promise: Promise) -> Result<u64> {
         let arrived = wait::until("all records", DEADLINE, || {
             let arrived = self.route.arrived(self.platform)?;

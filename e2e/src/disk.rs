@@ -12,7 +12,7 @@ use crate::process;
 
 const BALLAST: &str = "ballast";
 
-/// It lies in memory, and goes when this is dropped. End the server first.
+/// An in-memory file system, unmounted on drop. Stop the server first.
 #[derive(Debug)]
 pub struct Disk(TempDir);
 
@@ -29,7 +29,7 @@ impl Disk {
         self.0.path()
     }
 
-    /// Takes all room that is left.
+    /// Fills all free space.
     pub fn fill(&self) -> Result<()> {
         let mut ballast =
             File::options().create(true).append(true).open(self.path().join(BALLAST))?;
@@ -47,7 +47,7 @@ impl Disk {
 
 impl Drop for Disk {
     fn drop(&mut self) {
-        // Lazily: a child of the server may still have a file open.
+        // Unmount lazily, since a server's child may still have a file open.
         process::run(Command::new("umount").arg("--lazy").arg(self.path()), "").ok();
     }
 }

@@ -1,4 +1,4 @@
-//! DuckDB from conda-forge, which reads and writes Parquet files with code of its own.
+//! DuckDB from conda-forge, used as an independent Parquet implementation.
 
 use std::path::Path;
 use std::process::Command;
@@ -9,7 +9,7 @@ use crate::{install, process};
 
 const VERSION: &str = "1.5.1";
 
-/// Runs statements in a folder, and gives the rows: a line each, with `|` between the columns. It downloads no extension.
+/// Runs SQL in a directory and returns one `|`-separated line per row. Downloads no extensions.
 pub fn run(folder: &Path, sql: &str) -> Result<String> {
     let mut duckdb = Command::new(install::conda("duckdb-cli", VERSION)?.join("duckdb"));
     duckdb.current_dir(folder).env("TZ", "UTC").args(["-batch", "-bail", "-list", "-noheader"]);

@@ -1,4 +1,4 @@
-//! The examples with windows and joins, and what plain loops make of their input.
+//! The windowing and join examples, with reference computations.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ pub const EXAMPLES: [Example; 3] = [
 const SESSION_GAP_SECONDS: u64 = 5 * 60;
 const FRAUD_SECONDS: u64 = 10 * 60;
 
-/// A folder of `examples/`.
+/// A directory in `examples/`.
 #[derive(Clone, Copy, Debug)]
 pub struct Example {
     pub name: &'static str,
@@ -27,7 +27,7 @@ pub struct Example {
 }
 
 impl Example {
-    /// The last value of each key in [`OUTPUT`], for events of one day in the order of their times.
+    /// Computes the final value of each key in [`OUTPUT`] for one day's time-ordered events.
     pub fn expected(&self, input: &str) -> Result<Counts> {
         let events: Vec<Event> = input.lines().map(Event::parse).collect::<Result<_>>()?;
         let results = (self.results)(&events);
@@ -39,7 +39,7 @@ impl Example {
 #[derive(Debug)]
 struct Event {
     fields: Value,
-    /// Since midnight.
+    /// Seconds since midnight.
     seconds: u64,
 }
 

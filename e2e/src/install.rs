@@ -1,4 +1,4 @@
-//! Software of others that tests need: installed from Maven Central or conda-forge into the cache, once for each version.
+//! Installs and caches third-party test dependencies from Maven Central and conda-forge.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -6,11 +6,11 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-/// Some artifacts name repositories of their own. Only Central is asked.
+/// Uses only Central, even if an artifact declares other repositories.
 const MAVEN_SETTINGS: &str = "<settings><mirrors><mirror><id>others</id><mirrorOf>external:*,!central</mirrorOf>\
     <url>file:///nowhere</url><blocked>true</blocked></mirror></mirrors></settings>";
 
-/// The folder that outlives clones: `$VLTAVA_CACHE`, or `~/.cache/vltava`. Created when missing.
+/// Returns `$VLTAVA_CACHE` or `~/.cache/vltava`, creating it if needed.
 pub fn cache_dir() -> Result<PathBuf> {
     let dir = match std::env::var_os("VLTAVA_CACHE") {
         Some(dir) if !dir.is_empty() => PathBuf::from(dir),
@@ -23,7 +23,7 @@ pub fn cache_dir() -> Result<PathBuf> {
     Ok(dir)
 }
 
-/// The text of a Maven project that has nothing but these `<dependency>` elements.
+/// Returns a minimal POM with these `<dependency>` elements.
 pub fn maven_project(name: &str, dependencies: &str) -> String {
     format!(
         r#"<project xmlns="http://maven.apache.org/POM/4.0.0">
@@ -38,7 +38,7 @@ pub fn maven_project(name: &str, dependencies: &str) -> String {
     )
 }
 
-/// Fetches the dependencies of the Maven `project`, once for each text of it; returns their folder.
+/// Fetches a POM's dependencies, cached by its text, and returns their directory.
 pub fn maven(name: &str, project: &str) -> Result<PathBuf> {
     let (root, _lock) = locked_folder(name)?;
     let (jars, list) = (root.join("jars"), root.join("pom.xml"));
@@ -51,7 +51,7 @@ pub fn maven(name: &str, project: &str) -> Result<PathBuf> {
         fs::write(&settings, MAVEN_SETTINGS)?;
         let mut mvn = Command::new("mvn");
         mvn.args(["--batch-mode", "--quiet", "--file"]).arg(&list);
-        // The user's own settings come first.
+        // User settings take precedence.
         mvn.arg("--global-settings").arg(&settings);
         mvn.arg("org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies");
         run(mvn.arg(format!("-DoutputDirectory={}", unfinished.display())))?;
@@ -61,7 +61,8 @@ pub fn maven(name: &str, project: &str) -> Result<PathBuf> {
     Ok(jars)
 }
 
-/// Fetches artifacts (`group:artifact:version`) and compiles the Java `source` of `class` against them; returns the class path.
+/// Fetches artifacts (`group:artifact:version`) and compiles the Java `source` of `class` against
+/// them; returns the class path.
 pub fn java_program(class: &str, source: &str, artifacts: &[&str]) -> Result<String> {
     let mut dependencies = String::new();
     for artifact in artifacts {
@@ -85,14 +86,14 @@ pub fn java_program(class: &str, source: &str, artifacts: &[&str]) -> Result<Str
     Ok(class_path)
 }
 
-/// A JVM that starts quickly and takes little memory.
+/// Returns a `java` command tuned for fast startup and low memory.
 pub fn java(class_path: &str) -> Command {
     let mut java = Command::new("java");
     java.args(["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", class_path]);
     java
 }
 
-/// Installs a package of conda-forge with `micromamba`; returns the folder of its programs.
+/// Installs a conda-forge package with `micromamba` and returns its binary directory.
 pub fn conda(package: &str, version: &str) -> Result<PathBuf> {
     let (root, _lock) = locked_folder(&format!("{package}-{version}"))?;
     let (prefix, ready) = (root.join("prefix"), root.join("ready"));
@@ -106,7 +107,7 @@ pub fn conda(package: &str, version: &str) -> Result<PathBuf> {
     Ok(prefix.join("bin"))
 }
 
-/// Tests that run side by side install one after the other.
+/// Serializes installation across concurrent tests.
 fn locked_folder(name: &str) -> Result<(PathBuf, File)> {
     let peers = cache_dir()?.join("peers");
     fs::create_dir_all(&peers)?;
@@ -122,7 +123,7 @@ fn empty(folder: &Path) -> Result<()> {
     Ok(fs::create_dir_all(folder)?)
 }
 
-/// Without a deadline: a download may take long.
+/// Runs without a timeout, since downloads can be slow.
 fn run(command: &mut Command) -> Result<()> {
     let program = command.get_program().display().to_string();
     let status = command.status().with_context(|| format!("cannot start {program}: install it"))?;

@@ -1,4 +1,4 @@
-//! A namespace of a real cluster, by `kubectl` and `helm` as `$PATH` and `$KUBECONFIG` find them.
+//! Test namespaces in a real cluster, using `kubectl` and `helm` from `$PATH` and `$KUBECONFIG`.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -10,10 +10,10 @@ use serde_json::Value;
 use crate::text::{self, Counts};
 use crate::{process, wait};
 
-/// Pods are scheduled, volumes are made, brokers recover: long, because the machine may be busy.
+/// Covers scheduling, volume provisioning and broker recovery on a busy machine.
 const READY_DEADLINE: Duration = Duration::from_secs(240);
 
-/// Runs kubectl and gives its output.
+/// Runs kubectl and returns its output.
 pub fn kubectl<S: AsRef<std::ffi::OsStr>>(
     arguments: impl IntoIterator<Item = S>,
     input: &str,
@@ -21,19 +21,18 @@ pub fn kubectl<S: AsRef<std::ffi::OsStr>>(
     process::run(Command::new("kubectl").args(arguments), input)
 }
 
-/// A folder or file of the repository, such as `examples/wordcount`.
+/// Resolves a repository path, such as `examples/wordcount`.
 pub fn repository(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path)
 }
 
-/// A namespace of its own for a test. It is deleted at the end of the test; if the test fails, what there
-/// is to know about it is printed first.
+/// A dedicated test namespace, deleted after the test. On failure, its state is printed first.
 #[derive(Debug)]
 pub struct Namespace {
     name: String,
 }
 
-/// What makes one pod another one than before.
+/// The identity of a pod, used to detect replacements and restarts.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Pod {
     pub name: String,
@@ -45,7 +44,7 @@ impl Namespace {
     /// Runs the test in a fresh namespace.
     pub fn run(name: &str, test: impl FnOnce(&Namespace) -> Result<()>) -> Result<()> {
         let namespace = Self { name: name.to_owned() };
-        // Left behind by a test that was broken off.
+        // Clean up after an interrupted test.
         kubectl(["delete", "namespace", name, "--ignore-not-found"], "")?;
         kubectl(["create", "namespace", name], "")?;
         let result = test(&namespace);
@@ -56,12 +55,12 @@ impl Namespace {
         result
     }
 
-    /// kubectl in this namespace.
+    /// Runs kubectl in this namespace.
     pub fn kubectl(&self, arguments: &[&str], input: &str) -> Result<String> {
         kubectl(["--namespace", &self.name].iter().chain(arguments), input)
     }
 
-    /// kubectl in this namespace, which must fail: gives what it says.
+    /// Runs a kubectl command that must fail, and returns its error output.
     pub fn refused(&self, arguments: &[&str], input: &str) -> Result<String> {
         let mut command = Command::new("kubectl");
         command.args(["--namespace", &self.name]).args(arguments);
@@ -70,12 +69,12 @@ impl Namespace {
         Ok(finished.stderr)
     }
 
-    /// `kubectl apply -f FOLDER`, every file of it.
+    /// Applies all manifests in a directory.
     pub fn apply_folder(&self, folder: &Path) -> Result<String> {
         self.kubectl(&["apply", "-f", &folder.to_string_lossy()], "")
     }
 
-    /// `kubectl apply` of a text.
+    /// Applies a YAML manifest.
     pub fn apply(&self, yaml: &str) -> Result<String> {
         self.kubectl(&["apply", "-f", "-"], yaml)
     }
@@ -85,28 +84,28 @@ impl Namespace {
         serde_json::from_str(&text).context("kubectl wrote no JSON")
     }
 
-    /// All our objects of the namespace.
+    /// Returns all Vltava objects in the namespace.
     pub fn objects(&self) -> Result<Vec<Value>> {
         let list = self.json(&["get", "vltava"])?;
         Ok(list["items"].as_array().cloned().unwrap_or_default())
     }
 
-    /// One of our objects, such as `streamsapp/word-count`.
+    /// Returns one object, such as `streamsapp/word-count`.
     pub fn object(&self, name: &str) -> Result<Value> {
         self.json(&["get", name])
     }
 
-    /// Its name.
+    /// Returns the namespace name.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Fails, saying why, unless the object is what its newest spec asks for.
+    /// Fails with the reason unless the object's latest generation is ready.
     pub fn is_ready(&self, name: &str) -> Result<()> {
         is_ready(&self.object(name)?)
     }
 
-    /// Waits until every object says `Ready=True` of its newest generation.
+    /// Waits until every object reports `Ready=True` for its latest generation.
     pub fn wait_until_ready(&self) -> Result<()> {
         wait::until("all objects to be Ready", READY_DEADLINE, || {
             let objects = self.objects()?;
@@ -118,7 +117,7 @@ impl Namespace {
         })
     }
 
-    /// Waits until the object has the condition `Stalled=True`, and gives `(reason, message)`.
+    /// Waits for `Stalled=True` and returns its reason and message.
     pub fn wait_until_stalled(&self, name: &str) -> Result<(String, String)> {
         wait::until(&format!("{name} to be Stalled"), READY_DEADLINE, || {
             let object = self.object(name)?;
@@ -129,7 +128,7 @@ impl Namespace {
         })
     }
 
-    /// The pods that do this: `broker`, `connect`, `registry` or `streams`.
+    /// Returns the pods of a component: `broker`, `connect`, `registry` or `streams`.
     pub fn pods(&self, component: &str) -> Result<Vec<Pod>> {
         let selector = format!("app.kubernetes.io/component={component}");
         let list = self.json(&["get", "pods", "--selector", &selector])?;
@@ -138,21 +137,21 @@ impl Namespace {
         Ok(pods)
     }
 
-    /// The one pod that does this.
+    /// Returns a component's only pod.
     pub fn pod(&self, component: &str) -> Result<Pod> {
         let pods = self.pods(component)?;
         ensure!(pods.len() == 1, "{} pods do {component}", pods.len());
         pods.into_iter().next().context("no pod")
     }
 
-    /// Runs a `vltava` command in the pod that does this, with input.
+    /// Runs a `vltava` command in a component's pod, with `input` on stdin.
     pub fn exec(&self, component: &str, arguments: &[&str], input: &str) -> Result<String> {
         let pod = self.pod(component)?.name;
         let command = [&["exec", "-i", &pod, "--", "/vltava"], arguments].concat();
         self.kubectl(&command, input)
     }
 
-    /// The answer to an HTTPS request that a pod makes to a port of its own, with its certificate. `target` is `PORT/PATH`.
+    /// Sends an HTTPS request from a pod to itself, using its certificate. `target` is `PORT/PATH`.
     pub fn request(&self, pod: &str, method: &str, target: &str, body: &str) -> Result<String> {
         let url = format!("https://localhost:{target}");
         let mut command = vec!["exec", pod, "--", "/vltava", "http", "-X", method, &url];
@@ -162,13 +161,13 @@ impl Namespace {
         self.kubectl(&command, "")
     }
 
-    /// One key of a Secret.
+    /// Returns the value of a Secret key.
     pub fn secret(&self, name: &str, key: &str) -> Result<String> {
         let template = format!("go-template={{{{index .data \"{key}\" | base64decode}}}}");
         self.kubectl(&["get", "secret", name, "--output", &template], "")
     }
 
-    /// Deletes the pod that does this and waits until another one is ready in its place.
+    /// Deletes a component's pod and waits until its replacement is ready.
     pub fn replace_pod(&self, component: &str, how: &[&str]) -> Result<()> {
         let old = self.pod(component)?;
         self.kubectl(&[&["delete", "pod", &old.name], how].concat(), "")?;
@@ -182,12 +181,12 @@ impl Namespace {
         })
     }
 
-    /// Word counts in a file on the Connect worker's volume: the last line of a word is its count.
+    /// Reads word counts from a file on the Connect worker's volume. The last line per word wins.
     pub fn counts(&self, file: &str) -> Result<Counts> {
         text::last_counts(&self.exec("connect", &["file", "cat", file], "")?)
     }
 
-    /// Prints what somebody would look at first.
+    /// Prints diagnostics.
     fn print_state(&self) {
         let show = |arguments: &[&str]| {
             let text = self.kubectl(arguments, "").unwrap_or_else(|error| format!("{error:#}"));
@@ -212,19 +211,19 @@ impl Namespace {
     }
 }
 
-/// A pod out of its JSON.
+/// Parses a pod from JSON.
 pub fn pod(pod: &Value) -> Pod {
     let text = |field: &str| pod["metadata"][field].as_str().unwrap_or_default().to_owned();
     let restarts = pod["status"]["containerStatuses"][0]["restartCount"].as_u64().unwrap_or(0);
     Pod { name: text("name"), uid: text("uid"), restarts }
 }
 
-/// The condition of this type, if the object has it.
+/// Returns the object's condition of this type, if any.
 pub fn condition<'a>(object: &'a Value, kind: &str) -> Option<&'a Value> {
     object["status"]["conditions"].as_array()?.iter().find(|condition| condition["type"] == kind)
 }
 
-/// Fails, saying why, unless the object says that it is what its newest spec asks for.
+/// Fails with the reason unless the object's latest generation is ready.
 pub fn is_ready(object: &Value) -> Result<()> {
     let name = format!("{}/{}", object["kind"], object["metadata"]["name"]);
     let ready = condition(object, "Ready").with_context(|| format!("{name} has no Ready yet"))?;

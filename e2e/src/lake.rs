@@ -1,4 +1,4 @@
-//! The database and the store of `examples/lake`, and what docs/guides/connect/data-lake.md promises of them wherever the pipeline runs.
+//! The database and store of `examples/lake`, with checks for docs/guides/connect/data-lake.md.
 
 use std::fs;
 use std::time::Duration;
@@ -41,7 +41,8 @@ impl Lake {
         self.postgres.run(database, &fs::read_to_string(repository(FOLDER).join(file))?).map(drop)
     }
 
-    /// Waits until the files have each order once, in the folder of its day. Returns the result of the example's query.
+    /// Waits until each order appears once, in its day's directory. Returns the example query's
+    /// result.
     ///
     /// DuckDB reads a copy of the bucket, because it would have to download its extension for S3.
     pub fn until_equal(&self) -> Result<String> {
@@ -64,7 +65,7 @@ impl Lake {
         duckdb::run(copy.path(), &query[select..].replace(&format!("s3://{BUCKET}/"), ""))
     }
 
-    /// Adds the first orders, and checks that the query gives what the manual shows.
+    /// Adds the first orders and checks the query result against the documentation.
     pub fn check_first_orders(&self) -> Result<()> {
         self.insert()?;
         let days = self.until_equal()?;
@@ -76,7 +77,7 @@ impl Lake {
     }
 }
 
-/// The arguments of a command; fails unless the manual has it.
+/// Splits a command into arguments. Fails unless it appears in the documentation.
 pub fn command_in_manual(command: &str) -> Result<Vec<&str>> {
     ensure!(
         MANUAL.contains(&format!("\n$ {command}\n")),

@@ -1,4 +1,4 @@
-//! A proxy in front of a server, which a test can cut.
+//! A proxy for injecting network faults.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -9,20 +9,20 @@ use std::time::Duration;
 use anyhow::Result;
 use test_proxy::{Action, Direction, Framing, Proxy};
 
-/// How often a connection that carries nothing looks whether it may go on.
+/// How often a blocked connection checks whether it may resume.
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 
-/// What a link does with bytes.
+/// A link's forwarding mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Carries {
     Everything,
-    /// Connections stay open. What is sent meanwhile arrives later, as in a network that drops packets for a while.
+    /// Connections stay open and data is delayed, as during temporary packet loss.
     Nothing,
-    /// The server gets a request, and the connection is closed in place of its answer.
+    /// Requests reach the server, but the connection closes instead of returning the response.
     NoAnswers,
 }
 
-/// It lasts until the test's process ends.
+/// A proxy that runs until the test process exits.
 #[derive(Clone, Debug)]
 pub struct Link {
     address: SocketAddr,
@@ -34,7 +34,7 @@ impl Link {
         Self::on(Ipv4Addr::LOCALHOST.into(), server)
     }
 
-    /// The same on another address of this machine, such as the one by which pods reach it.
+    /// Starts a proxy on a specific local address, such as one reachable from pods.
     pub fn on(address: IpAddr, server: SocketAddr) -> Result<Self> {
         let proxy = Proxy::bind_to(address)?;
         let link = Self { address: proxy.address(), carries: Arc::default() };
@@ -46,7 +46,7 @@ impl Link {
         Ok(link)
     }
 
-    /// What clients connect to.
+    /// Returns the proxy's listen address.
     pub fn address(&self) -> SocketAddr {
         self.address
     }

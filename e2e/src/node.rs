@@ -1,5 +1,5 @@
-//! A node of the cluster switched off and on, one of its folders emptied, a process on it killed or frozen, and its API server away: by
-//! `cluster/node.sh`, which knows the containers that the nodes are. And a zone more, by labels.
+//! Node faults via `cluster/node.sh`: power loss, wiped directories, killed or frozen processes,
+//! and API server outages. Also adds a zone using labels.
 
 use std::net::IpAddr;
 use std::process::Command;
@@ -11,10 +11,10 @@ use serde_json::Value;
 use crate::kubectl::{condition, kubectl, repository};
 use crate::{process, wait};
 
-/// A node that starts again has all its pods to start.
+/// Allows a restarted node to start all its pods.
 const BACK_DEADLINE: Duration = Duration::from_secs(180);
-/// The control plane gives a silent node 40 s before it calls it NotReady (`node-monitor-grace-period`, 50 s in newer
-/// releases).
+/// The control plane gives a silent node 40 s before it calls it NotReady
+/// (`node-monitor-grace-period`, 50 s in newer releases).
 const NOT_READY_DEADLINE: Duration = Duration::from_secs(120);
 
 fn script(action: &str, node: &str) -> Result<()> {
@@ -26,17 +26,19 @@ fn script_with(arguments: &[&str]) -> Result<String> {
     process::run(command.args(arguments), "")
 }
 
-/// Deletes everything in a folder of a node.
+/// Empties a directory on a node.
 pub fn empty_folder(node: &str, folder: &str) -> Result<()> {
     script_with(&["empty-folder", node, folder]).map(drop)
 }
 
-/// Sends SIGKILL to the process of a pod, which is given as JSON. Deleting the pod would send SIGTERM first.
+/// Sends SIGKILL to the process of a pod, which is given as JSON. Deleting the pod would send
+/// SIGTERM first.
 pub fn kill_process(pod: &Value) -> Result<()> {
     signal("kill", pod)
 }
 
-/// Sends it SIGSTOP. As on a node that is lost, it says nothing more, its connections stay open, and the kubelet does not start it again.
+/// Sends SIGSTOP to a pod's process. As with a lost node, it goes silent, its connections stay
+/// open, and it is not restarted.
 pub fn freeze_process(pod: &Value) -> Result<()> {
     signal("freeze", pod)
 }
@@ -57,19 +59,20 @@ pub fn connect_pods_to_host() -> Result<IpAddr> {
     address.trim().parse().with_context(|| format!("the nodes' gateway is `{address}`"))
 }
 
-/// Lets a node answer for one more address of the nodes' network, as a load balancer's speaker does. Returns the address.
+/// Adds an address to a node, like a load balancer speaker, and returns it.
 pub fn add_address(node: &str, last_byte: u8) -> Result<IpAddr> {
     Ok(script_with(&["add-address", node, &last_byte.to_string()])?.trim().parse()?)
 }
 
-/// A program of this machine that runs in the network namespace of a node, from where Services can be reached.
+/// Returns a command that runs a host program in a node's network namespace, where Services are
+/// reachable.
 pub fn in_network(node: &str, program: &str) -> Command {
     let mut command = Command::new(repository("e2e/cluster/node.sh"));
     command.args(["in-network", node, program]);
     command
 }
 
-/// The node that is the control plane.
+/// Returns the control plane node's name.
 pub fn control_plane() -> Result<String> {
     let selector = "node-role.kubernetes.io/control-plane";
     let names = kubectl(["get", "nodes", "--selector", selector, "--output", "name"], "")?;
@@ -78,8 +81,7 @@ pub fn control_plane() -> Result<String> {
     Ok(node)
 }
 
-/// The control plane's node as a zone of its own beside those of the workers, that takes pods; as it was before at the
-/// latest when this is dropped, for pods to come.
+/// Makes the control plane node a schedulable extra zone. Dropping reverts this for future pods.
 #[derive(Debug)]
 pub struct ThirdZone {
     node: String,
@@ -89,7 +91,7 @@ impl ThirdZone {
     const TAINT: &str = "node-role.kubernetes.io/control-plane";
     const LABEL: &str = "topology.kubernetes.io/zone";
 
-    /// Opens it, under this name.
+    /// Adds the zone under `name`.
     pub fn open(name: &str) -> Result<Self> {
         let zone = Self { node: control_plane()? };
         let label = format!("{}={name}", Self::LABEL);
@@ -116,7 +118,7 @@ fn ready(node: &str) -> Result<bool> {
     Ok(condition(&node, "Ready").context("a node without the condition Ready")?["status"] == "True")
 }
 
-/// A node without power; it gets it back at the latest when this is dropped.
+/// A powered-off node, powered on again on drop.
 #[derive(Debug)]
 pub struct Off {
     node: String,
@@ -124,13 +126,13 @@ pub struct Off {
 }
 
 impl Off {
-    /// Takes the node's power.
+    /// Powers off the node.
     pub fn switch(node: &str) -> Result<Self> {
         script("off", node)?;
         Ok(Self { node: node.to_owned(), is_off: true })
     }
 
-    /// Waits until the control plane has noticed.
+    /// Waits until the node is NotReady.
     pub fn wait_until_not_ready(&self) -> Result<()> {
         wait::until("the node to be NotReady", NOT_READY_DEADLINE, || {
             ensure!(!ready(&self.node)?, "it is still Ready");
@@ -138,7 +140,7 @@ impl Off {
         })
     }
 
-    /// Gives power back and waits until the node is Ready.
+    /// Powers on the node and waits until it is Ready.
     pub fn switch_on(mut self) -> Result<()> {
         self.is_off = false;
         script("on", &self.node)?;
@@ -159,7 +161,7 @@ impl Drop for Off {
     }
 }
 
-/// The API server of a cluster that has one, ended; it is back at the latest when this is dropped.
+/// An outage of the cluster's only API server, ended on drop.
 #[derive(Debug)]
 pub struct ApiAway {
     node: String,
@@ -167,7 +169,7 @@ pub struct ApiAway {
 }
 
 impl ApiAway {
-    /// Ends it, and waits until nobody answers.
+    /// Stops the API server and waits until it is unreachable.
     pub fn begin() -> Result<Self> {
         let node = control_plane()?;
         script("api-away", &node)?;
@@ -179,7 +181,7 @@ impl ApiAway {
         Ok(away)
     }
 
-    /// Starts it again and waits until it is ready.
+    /// Restarts the API server and waits until it is ready.
     pub fn end(mut self) -> Result<()> {
         self.is_away = false;
         script("api-back", &self.node)?;

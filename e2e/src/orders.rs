@@ -1,4 +1,4 @@
-//! The databases of `examples/orders`, and what docs/guides/connect/database-pipeline.md promises of them wherever the pipeline runs.
+//! The databases of `examples/orders`, with checks for docs/guides/connect/database-pipeline.md.
 
 use std::fs;
 use std::time::Duration;
@@ -15,7 +15,8 @@ pub const FOLDER: &str = "examples/orders";
 pub const VERSIONS_PATH: &str = "/subjects/shop-orders-value/versions";
 /// The arguments of `vltava` that show the first dead letter.
 pub const CONSUME: &str = "consume refused-orders --from-beginning --max 1 --value-format hex";
-/// A sink that inserts a row for each committed record of the orders' topic. Start it after the last fault, so that it reads none twice.
+/// A sink that inserts a row for each committed record of the orders' topic. Start it after the
+/// last fault, so that it reads none twice.
 pub const AUDIT_SINK: &str = "\
 apiVersion: vltava.dev/v1alpha1
 kind: Connector
@@ -38,7 +39,7 @@ spec:
 
 const MANUAL: &str = include_str!("../../docs/guides/connect/database-pipeline.md");
 const DEADLINE: Duration = Duration::from_secs(180);
-/// What both tables have before the change.
+/// The columns of both tables before the schema change.
 const COLUMNS: &str = "id, item, price";
 
 /// The databases `shop` and `reports`.
@@ -52,7 +53,7 @@ impl Databases {
         Ok(databases)
     }
 
-    /// `host:port`.
+    /// Returns `host:port`.
     pub fn address(&self) -> String {
         self.0.address()
     }
@@ -62,7 +63,7 @@ impl Databases {
         self.run("orders.sql", "shop")
     }
 
-    /// Adds a column, an order that uses it and one that `reports` refuses.
+    /// Adds a column, an order that uses it, and an order that `reports` rejects.
     pub fn change(&self) -> Result<()> {
         self.run("change.sql", "shop")
     }
@@ -72,7 +73,7 @@ impl Databases {
         self.0.run(database, &fs::read_to_string(repository(FOLDER).join(file))?).map(drop)
     }
 
-    /// Waits until the other table has all rows that it takes, and no others.
+    /// Waits until the target table holds exactly the rows it accepts.
     pub fn until_equal(&self) -> Result<()> {
         self.until_equal_in(COLUMNS)
     }
@@ -88,7 +89,8 @@ impl Databases {
         })
     }
 
-    /// Waits until [`AUDIT_SINK`] has found every order in the topic; fails if it has found one twice.
+    /// Waits until [`AUDIT_SINK`] has found every order in the topic; fails if it has found one
+    /// twice.
     pub fn check_audit(&self) -> Result<()> {
         let expected = self.0.run("shop", "SELECT id FROM orders ORDER BY id")?;
         wait::until("every order in the topic", DEADLINE, || {
@@ -102,7 +104,8 @@ impl Databases {
         Ok(())
     }
 
-    /// Checks what the manual promises after [`Self::change`]. `versions` gets [`VERSIONS_PATH`], and `consume` runs [`CONSUME`].
+    /// Checks the documented result of [`Self::change`]. `versions` fetches [`VERSIONS_PATH`], and
+    /// `consume` runs [`CONSUME`].
     pub fn check_result(
         &self,
         rows: usize,
@@ -126,7 +129,7 @@ impl Databases {
     }
 }
 
-/// The arguments of a command; fails unless the manual has it.
+/// Splits a command into arguments. Fails unless it appears in the documentation.
 pub fn command_in_manual(command: &str) -> Result<Vec<&str>> {
     ensure!(
         MANUAL.contains(&format!("\n$ {command}\n")),

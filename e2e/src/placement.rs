@@ -1,4 +1,4 @@
-//! Which brokers hold which partitions, and how few replicas must be copied for another placement.
+//! Replica placement and the minimum cost of changing it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,28 +22,29 @@ impl Placement {
         Ok(())
     }
 
-    /// Says which brokers hold a partition.
+    /// Sets a partition's replicas.
     pub fn insert(&mut self, topic: &str, partition: i32, brokers: BTreeSet<i32>) {
         self.0.insert((topic.to_owned(), partition), brokers);
     }
 
-    /// Replicas of all partitions.
+    /// Returns the total number of replicas.
     pub fn replicas(&self) -> usize {
         self.0.values().map(BTreeSet::len).sum()
     }
 
-    /// Fewest replicas of any partition of a topic; `None` if there is no such topic.
+    /// Returns the minimum replica count of a topic's partitions, or `None` if the topic is
+    /// unknown.
     pub fn fewest_replicas(&self, topic: &str) -> Option<usize> {
         let own = self.0.iter().filter(|((name, _), _)| name == topic);
         own.map(|(_, brokers)| brokers.len()).min()
     }
 
-    /// Replicas on this broker.
+    /// Returns the number of replicas on a broker.
     pub fn share(&self, id: i32) -> usize {
         self.0.values().filter(|brokers| brokers.contains(&id)).count()
     }
 
-    /// Whether these brokers have all replicas, and none of them two more than another one.
+    /// Returns whether `brokers` hold all replicas, balanced to within one.
     pub fn is_even(&self, brokers: &[i32]) -> bool {
         let shares: Vec<usize> = brokers.iter().map(|id| self.share(*id)).collect();
         let (least, most) = (shares.iter().min(), shares.iter().max());
@@ -51,7 +52,7 @@ impl Placement {
             && most.zip(least).is_some_and(|(most, least)| most - least < 2)
     }
 
-    /// Replicas in `after` that are on brokers where they are not here. A partition that is not here is new and not copied.
+    /// Counts the replica copies needed to reach `after`, ignoring new partitions.
     pub fn copies_to(&self, after: &Self) -> usize {
         let new = |(key, brokers): (&(String, i32), &BTreeSet<i32>)| {
             self.0.get(key).map_or(0, |before| brokers.difference(before).count())
@@ -59,12 +60,12 @@ impl Placement {
         after.0.iter().map(new).sum()
     }
 
-    /// The fewest replicas that must be copied until these brokers alone have all, in shares that differ by one at most: a
-    /// broker that has more than its share gives the rest away, and whoever is not among them everything.
+    /// Returns the minimum number of copies needed to balance all replicas across `brokers` to
+    /// within one.
     pub fn fewest_copies(&self, brokers: &[i32]) -> usize {
         let all = self.replicas();
         let mut shares: Vec<usize> = brokers.iter().map(|id| self.share(*id)).collect();
-        // Those that have most keep one more, where the shares do not come out even.
+        // The most loaded brokers keep the remainder.
         shares.sort_by(|a, b| b.cmp(a));
         let (share, rest) = (all / shares.len().max(1), all % shares.len().max(1));
         let kept = |(at, has): (usize, &usize)| *has.min(&(share + usize::from(at < rest)));

@@ -1,4 +1,5 @@
-//! A broker, a schema registry and a Connect worker as processes, each of which can be killed and started again at its address.
+//! A broker, a schema registry and a Connect worker as processes, each of which can be killed and
+//! started again at its address.
 
 use std::net::SocketAddr;
 use std::process::Command;
@@ -47,7 +48,7 @@ impl Platform {
         let options = match part {
             Part::Broker => return vltava::broker_at(self.dir.path(), address),
             Part::Registry => format!("registry --listen {address}"),
-            // After a kill, a sink waits for the session of the one before it.
+            // After a kill, a sink waits for its predecessor's session to expire.
             Part::Worker => format!(
                 "connect --rest-listen {address} --set consumer.session.timeout.ms=6000 --set offset.flush.interval.ms=500 \
                  --set exactly.once.source.support=enabled"
@@ -58,7 +59,7 @@ impl Platform {
         Server::start(command, &self.dir.path().join(format!("{part:?}.log")))?.listens_on(address)
     }
 
-    /// Kills a process, does something while it is away, and starts it again.
+    /// Kills a process, runs `action`, and restarts the process.
     pub fn without(&mut self, part: Part, action: impl Fn(&Self) -> Result<()>) -> Result<()> {
         self.servers.remove(part as usize).kill()?;
         action(self)?;
@@ -76,13 +77,14 @@ impl Platform {
         wait::until(name, DEADLINE, || process::run(&mut curl, &config.to_string())).map(drop)
     }
 
-    /// Runs a command of `vltava` against the broker, such as `["produce", "orders"]`, and returns its output.
+    /// Runs a command of `vltava` against the broker, such as `["produce", "orders"]`, and returns
+    /// its output.
     pub fn vltava(&self, arguments: &[&str], input: &str) -> Result<String> {
         let mut command = vltava::command(arguments)?;
         process::run(command.args(["--bootstrap", &self.address(Part::Broker).to_string()]), input)
     }
 
-    /// The most memory that the process has had, in MiB.
+    /// Returns the process's peak memory in MiB.
     pub fn peak_memory(&self, part: Part) -> Result<u64> {
         let status =
             std::fs::read_to_string(format!("/proc/{}/status", self.servers[part as usize].pid()))?;

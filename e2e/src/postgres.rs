@@ -1,4 +1,4 @@
-//! A PostgreSQL server of the test's own.
+//! A per-test PostgreSQL server.
 
 use std::net::IpAddr;
 use std::os::unix::fs::{MetadataExt, chown};
@@ -12,12 +12,13 @@ use tempfile::TempDir;
 use crate::process;
 use crate::vltava::{Server, free_ports};
 
-/// PostgreSQL refuses to run as root.
+/// PostgreSQL cannot run as root.
 pub(crate) const NOBODY: u32 = 65534;
 /// Its `pg_hba.conf`.
 const ACCESS: &str = "host all admin 127.0.0.1/32 trust\nhost all all samenet scram-sha-256\n";
 
-/// It trusts the user `admin` on this machine, asks others for their passwords, does not wait for the disk, and ends when this is dropped.
+/// A server without fsync that trusts local `admin` and requires passwords from other users.
+/// Stopped on drop.
 #[derive(Debug)]
 pub struct Postgres {
     _server: Server,
@@ -32,7 +33,7 @@ impl Postgres {
         Self::listening_on("127.0.0.1")
     }
 
-    /// The same, and it listens on another address of this machine too.
+    /// Like `start`, but also listens on `address`.
     pub fn start_also_on(address: IpAddr) -> Result<Self> {
         Self::listening_on(&format!("127.0.0.1,{address}"))
     }
@@ -53,7 +54,7 @@ impl Postgres {
         Ok(Self { _server: server.says("ready to accept connections")?, _dir: dir, programs, port })
     }
 
-    /// `host:port`.
+    /// Returns `host:port`.
     pub fn address(&self) -> String {
         format!("127.0.0.1:{}", self.port)
     }
@@ -62,7 +63,7 @@ impl Postgres {
         self.port
     }
 
-    /// Runs statements, and gives the rows: a line each, with `|` between the columns.
+    /// Runs SQL and returns one `|`-separated line per row.
     pub fn run(&self, database: &str, sql: &str) -> Result<String> {
         let mut psql = Command::new(self.programs.join("psql"));
         psql.args(["-XAtq", "-v", "ON_ERROR_STOP=1", "-h", "127.0.0.1", "-U", "admin"]);
@@ -70,7 +71,7 @@ impl Postgres {
     }
 }
 
-/// The folder of the newest version that is installed.
+/// Returns the binary directory of the newest installed version.
 pub fn programs() -> Result<PathBuf> {
     let versions = std::fs::read_dir("/usr/lib/postgresql").context("install postgresql")?;
     let programs = versions.flatten().map(|version| version.path().join("bin"));

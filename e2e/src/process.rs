@@ -1,4 +1,4 @@
-//! Running programs to their end: with text on standard input, with a deadline, with all output kept.
+//! Runs programs to completion with stdin, a timeout and captured output.
 
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom, Write};
@@ -7,11 +7,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 
-/// Programs that hang are ended after this: long for a program, short for somebody who waits.
+/// Timeout after which a program is killed.
 const DEADLINE: Duration = Duration::from_secs(180);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// How a program ended and what it wrote.
+/// A program's exit status and output.
 #[derive(Debug)]
 pub struct Finished {
     pub status: ExitStatus,
@@ -19,7 +19,7 @@ pub struct Finished {
     pub stderr: String,
 }
 
-/// Runs the program with `input` on its standard input; fails if it fails, with what it wrote.
+/// Runs a program with `input` on stdin. Fails with its output on a nonzero exit.
 pub fn run(command: &mut Command, input: &str) -> Result<String> {
     let finished = try_run(command, input)?;
     if !finished.status.success() {
@@ -33,9 +33,9 @@ pub fn run(command: &mut Command, input: &str) -> Result<String> {
     Ok(finished.stdout)
 }
 
-/// Runs the program with `input` on its standard input, however it ends; fails if it does not end.
+/// Runs a program with `input` on stdin, accepting any exit status. Fails on timeout.
 pub fn try_run(command: &mut Command, input: &str) -> Result<Finished> {
-    // Files and not pipes: nobody needs to read while the program writes.
+    // Use files instead of pipes, so that output needs no concurrent reader.
     let (mut stdin, mut stdout, mut stderr) =
         (tempfile::tempfile()?, tempfile::tempfile()?, tempfile::tempfile()?);
     stdin.write_all(input.as_bytes())?;
@@ -78,12 +78,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn gives_input_and_takes_output() {
+    fn passes_stdin_and_captures_stdout() {
         assert_eq!(run(&mut Command::new("cat"), "a\nb\n").unwrap(), "a\nb\n");
     }
 
     #[test]
-    fn a_failure_tells_what_was_written() {
+    fn failure_includes_output() {
         let error = run(Command::new("sh").args(["-c", "echo no >&2; exit 3"]), "").unwrap_err();
         assert!(error.to_string().contains("no"), "{error}");
     }

@@ -1,4 +1,4 @@
-//! A Kerberos realm with MIT's KDC on the loopback address. All its files are in one folder.
+//! A Kerberos realm with an MIT KDC on loopback and all files in one directory.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -19,7 +19,7 @@ pub struct Realm {
 }
 
 impl Realm {
-    /// Each principal gets a keytab, and must prove its name before the KDC answers.
+    /// Starts the KDC. Each principal gets a keytab and requires preauthentication.
     pub fn start(folder: &Path, principals: &[&str]) -> Result<Self> {
         let mut realm = Self { folder: folder.to_owned(), kdc: None };
         let (address, at) = (vltava::free_address()?, folder.display());
@@ -51,7 +51,7 @@ impl Realm {
         Ok(realm)
     }
 
-    /// Gives a principal new keys of these types, and replaces its keytab by one with them alone.
+    /// Rekeys a principal with these encryption types and replaces its keytab.
     pub fn change_key(&self, principal: &str, types: &str) -> Result<()> {
         let new = self.keytab("new");
         self.administer(&["ktadd", "-k", &new, "-e", types, principal])?;
@@ -62,7 +62,7 @@ impl Realm {
         format!("{}/{}.keytab", self.folder.display(), principal.replace('/', "_"))
     }
 
-    /// The JAAS entry of a principal.
+    /// Returns a principal's JAAS entry.
     pub fn login(&self, principal: &str) -> String {
         format!(
             "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true keyTab=\"{}\" principal=\"{principal}@{REALM}\";",
@@ -70,7 +70,7 @@ impl Realm {
         )
     }
 
-    /// Fills the ticket cache anew.
+    /// Reinitializes the ticket cache.
     pub fn kinit(&self, principal: &str) -> Result<()> {
         let mut kinit = self.command("kinit");
         process::run(kinit.args(["-k", "-t", &self.keytab(principal), principal]), "").map(drop)
@@ -80,7 +80,7 @@ impl Realm {
         self.around(Command::new(program))
     }
 
-    /// Has a program use this realm and its ticket cache.
+    /// Configures a command to use this realm and its ticket cache.
     pub fn around(&self, mut command: Command) -> Command {
         let conf = self.folder.join(CONF);
         command.env("JAVA_TOOL_OPTIONS", format!("-Djava.security.krb5.conf={}", conf.display()));

@@ -1,4 +1,4 @@
-//! What `vltava verify` says at its end, and one line of it in the table of scenarios.
+//! Parses `vltava verify` reports and adds them to the scenario table.
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
-/// Environment variable with the file that collects one line a scenario; `cargo xtask` prints it at the end.
+/// Environment variable naming the file that collects one line per scenario, for `cargo xtask` to
+/// print.
 pub const TABLE_VARIABLE: &str = "VLTAVA_SCENARIOS";
 
 /// The checker's verdict on one run.
@@ -21,7 +22,7 @@ const NUMBERS: [&str; 7] =
     ["sent", "acknowledged", "failed", "lost", "duplicated", "out-of-order", "longest-gap-ms"];
 
 impl Report {
-    /// Reads it out of what the checker wrote; other lines may stand around it.
+    /// Parses a report from the checker's output, ignoring other lines.
     pub fn read(text: &str) -> Result<Self> {
         let line = text.lines().find(|line| line.starts_with("sent "));
         let line = line.with_context(|| format!("the checker gave no report: {text}"))?;
@@ -41,7 +42,7 @@ impl Report {
         self.numbers.get(name).copied().unwrap_or_default()
     }
 
-    /// Fails unless all that was acknowledged is there, once and in order, and every write was acknowledged in the end.
+    /// Fails unless every write was eventually acknowledged and stored exactly once, in order.
     pub fn is_well(&self) -> Result<()> {
         let bad = ["failed", "lost", "duplicated", "out-of-order"];
         ensure!(bad.iter().all(|name| self.number(name) == 0), "{}", self.text);
@@ -49,7 +50,7 @@ impl Report {
         Ok(())
     }
 
-    /// Adds a line to the table, if somebody collects one, and shows it anyway.
+    /// Prints a summary line and appends it to the table, if one is configured.
     pub fn note(&self, scenario: &str, took: Duration) -> Result<()> {
         let mut line = format!("{scenario}\t{:.0}", took.as_secs_f64());
         for name in NUMBERS {
@@ -72,7 +73,7 @@ mod tests {
         "sent 9 acknowledged 9 failed 0 lost 0 duplicated 0 out-of-order 0 longest-gap-ms 70";
 
     #[test]
-    fn a_report_is_read_and_judged() {
+    fn parses_and_evaluates_report() {
         assert!(Report::read(&format!("warning\n{WELL}\n")).unwrap().is_well().is_ok());
         for bad in ["failed 1", "lost 1", "duplicated 1", "out-of-order 1", "acknowledged 0"] {
             let name = bad.split(' ').next().unwrap();
@@ -84,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn half_a_report_is_none() {
+    fn rejects_partial_report() {
         assert!(Report::read("sent 9 acknowledged 9").is_err());
         assert!(Report::read("").is_err());
     }

@@ -1,4 +1,4 @@
-//! An S3 server of the test's own: SeaweedFS from conda-forge.
+//! A test S3 server: SeaweedFS from conda-forge.
 
 mod files;
 
@@ -16,7 +16,7 @@ use crate::{install, process, wait};
 pub const ACCESS_KEY: &str = "test";
 pub const SECRET_KEY: &str = "testtest";
 pub const REGION: &str = "us-east-1";
-/// It is there when the server has started. Tests that share a server use folders of their own.
+/// The bucket created at startup. Tests that share a server use separate prefixes.
 pub const BUCKET: &str = "lake";
 
 const VERSION: &str = "4.18";
@@ -24,12 +24,12 @@ const DEADLINE: Duration = Duration::from_secs(120);
 
 /// Each has a port, and the next one for gRPC.
 const PARTS: [&str; 4] = ["s3", "master", "volume", "filer"];
-/// It would report its use to its makers.
+/// Telemetry is disabled.
 const OPTIONS: &str = "server -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.electionTimeout=1s \
     -master.volumeSizeLimitMB=256 -volume.max=100 -volume.minFreeSpace=0 -volume.preStopSeconds=0 \
     -filer -filer.saveToFilerLimit=16 -s3 -s3.port.iceberg=0 -s3.config=s3.json";
 
-/// It ends when this is dropped.
+/// An S3 server, stopped on drop.
 #[derive(Debug)]
 pub struct S3 {
     server: Option<Server>,
@@ -43,7 +43,7 @@ impl S3 {
         Self::start_with(None)
     }
 
-    /// The same with its data in this folder.
+    /// Starts a server with its data in `data`.
     pub fn start_in(data: &Path) -> Result<Self> {
         Self::start_with(Some(data))
     }
@@ -64,22 +64,22 @@ impl S3 {
         ([127, 0, 0, 1], self.first_port).into()
     }
 
-    /// For `store.url`.
+    /// Returns the value for `store.url`.
     pub fn url(&self) -> String {
         format!("http://{}", self.address())
     }
 
-    /// The filer, the last of [`PARTS`], has each bucket as a folder there.
+    /// Returns the URL of the filer, the last of [`PARTS`], which exposes buckets as directories.
     fn filer_url(&self) -> String {
         format!("http://127.0.0.1:{}/buckets", self.first_port + 6)
     }
 
-    /// SIGKILL.
+    /// Kills the server with SIGKILL.
     pub fn kill(&mut self) -> Result<()> {
         self.server.take().map_or(Ok(()), Server::kill)
     }
 
-    /// Starts it with its data and address, and waits until it takes an object.
+    /// Restarts the server with the same data and address, and waits until it accepts writes.
     pub fn start_again(&mut self) -> Result<()> {
         self.kill()?;
         let mut weed = Command::new(install::conda("seaweedfs", VERSION)?.join("weed"));
@@ -91,7 +91,7 @@ impl S3 {
         let server = Server::start(weed, &self.dir.path().join("log"))?;
         self.server = Some(server.listens_on(self.address())?);
         wait::until("S3 to take an object", DEADLINE, || {
-            // It fails once the bucket is there.
+            // Fails if the bucket already exists.
             self.request("PUT", "", "").ok();
             self.request("PUT", "ready", "ready")?;
             ensure!(self.request("GET", "ready", "")? == "ready", "the object has changed");
@@ -99,7 +99,7 @@ impl S3 {
         })
     }
 
-    /// Sends a signed request for a path below the bucket, which is encoded as in a URL. Returns the body of the answer.
+    /// Sends a signed request for a URL-encoded path in the bucket, and returns the response body.
     pub fn request(&self, method: &str, path: &str, body: &str) -> Result<String> {
         let mut curl = curl();
         curl.args(["-X", method]);

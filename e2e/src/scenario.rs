@@ -1,6 +1,6 @@
-//! A scenario: a cluster under load, something that happens to it, and what must hold afterwards whatever happened:
-//! every acknowledged record there once and in order, no write failed for good, Ready never claimed early, no pod
-//! restarted that need not.
+//! Runs events against a cluster under load. Checks that acknowledged records are stored once and
+//! in order, no write fails permanently, Ready is never reported early, and no pod restarts
+//! unnecessarily.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -15,12 +15,12 @@ use crate::verify::Checker;
 use crate::volume::Claim;
 use crate::witness::Witness;
 
-/// What the events of a scenario may use.
+/// The context for a scenario's events.
 #[derive(Debug)]
 pub struct Scenario<'a> {
     /// The Cluster.
     pub brokers: Brokers<'a>,
-    /// Where it is.
+    /// The Cluster's namespace.
     pub namespace: &'a Namespace,
     hurt: RefCell<BTreeMap<String, usize>>,
     most_away: Cell<Option<usize>>,
@@ -28,7 +28,7 @@ pub struct Scenario<'a> {
 }
 
 impl Scenario<'_> {
-    /// Makes a Cluster of so many brokers, puts load on it, lets `events` happen, and judges.
+    /// Creates a Cluster, runs `events` under load, and checks the invariants.
     pub fn run(
         name: &str,
         brokers: usize,
@@ -67,41 +67,41 @@ impl Scenario<'_> {
         Ok(witness)
     }
 
-    /// The node with most brokers, on which the load runs: it is none that a scenario switches off.
+    /// Returns the node with the most brokers. It runs the load and is never powered off.
     pub fn busy_node(&self) -> Result<String> {
         let nodes = self.brokers.nodes()?;
         let busy = nodes.into_iter().max_by_key(|(_, pods)| pods.len());
         Ok(busy.context("no brokers")?.0)
     }
 
-    /// From now on this pod may be replaced or restarted that many times more.
+    /// Allows `times` more replacements or restarts of a pod.
     pub fn hurts(&self, pod: &str, times: usize) {
         *self.hurt.borrow_mut().entry(pod.to_owned()).or_default() += times;
     }
 
-    /// In all of the scenario no more brokers than this may be away at the same time.
+    /// Limits the number of simultaneously unavailable brokers for the whole scenario.
     pub fn at_most_away(&self, brokers: usize) {
         self.most_away.set(Some(brokers));
     }
 
-    /// In all of the scenario brokers that are away at the same time must be of one zone, and several must be so at least
-    /// once. `zones`: by pod.
+    /// Requires that simultaneously unavailable brokers share a zone, and that several are
+    /// unavailable together at least once. `zones` is keyed by pod.
     pub fn one_zone_away(&self, zones: BTreeMap<String, String>) {
         *self.zones.borrow_mut() = Some(zones);
     }
 
-    /// What the brokers say.
+    /// Returns an admin API client.
     pub fn admin(&self) -> Admin<'_> {
         Admin::of(self.namespace, self.brokers)
     }
 
-    /// The claim of a broker's volume.
+    /// Returns a broker's volume claim.
     pub fn claim(&self, id: i32) -> Claim<'_> {
         Claim::of(self.namespace, &self.brokers, id)
     }
 
-    /// Lets partitions move until these brokers have equal shares, and tells what was copied for that: no more replicas than
-    /// must be.
+    /// Waits until these brokers are balanced, and checks and reports that only the minimum was
+    /// copied.
     pub fn moves(
         &self,
         what: &str,
@@ -130,7 +130,7 @@ impl Scenario<'_> {
         Ok(())
     }
 
-    /// Does something that has a name and takes its time, and tells how long.
+    /// Runs a named step and reports its duration.
     pub fn step<T>(&self, what: &str, act: impl FnOnce() -> Result<T>) -> Result<T> {
         let begun = Instant::now();
         let result = act().with_context(|| what.to_owned())?;

@@ -1,4 +1,5 @@
-//! One node of OpenSearch or Elasticsearch, from its makers' jars. It has no plugins, so no logins, and Elasticsearch no data streams.
+//! A single OpenSearch or Elasticsearch node from the official jars. Without plugins it has no
+//! authentication, and Elasticsearch has no data streams.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -10,7 +11,7 @@ use serde_json::Value;
 use crate::vltava::{Server, free_ports};
 use crate::{install, process};
 
-/// Its arguments are settings, each as `key=value`.
+/// A launcher that takes `key=value` settings as arguments.
 const MAIN: &str = r#"
 import java.util.*;
 import org.PRODUCT.common.settings.Settings;
@@ -40,9 +41,9 @@ pub enum Product {
 }
 
 impl Product {
-    /// Installs it, and gives its class path.
+    /// Installs the product and returns its class path.
     fn install(self) -> Result<String> {
-        // The last lines that run on Java 17 without their distributions.
+        // The last release lines that run on Java 17 without the full distribution.
         let (name, version) = match self {
             Product::OpenSearch => ("opensearch", "2.19.6"),
             Product::Elasticsearch => ("elasticsearch", "7.17.28"),
@@ -62,7 +63,7 @@ impl Product {
     }
 }
 
-/// It ends when this is dropped.
+/// A search server, stopped on drop.
 #[derive(Debug)]
 pub struct Search {
     server: Option<Server>,
@@ -74,7 +75,7 @@ pub struct Search {
 }
 
 impl Search {
-    /// With its data in `home`, and further settings, each as `key=value`.
+    /// Starts a node with its data in `home` and extra `key=value` settings.
     pub fn start(product: Product, home: &Path, more: &[&str]) -> Result<Self> {
         let (port, logs) = (free_ports(2)?, tempfile::tempdir()?);
         let mut settings: Vec<String> =
@@ -87,12 +88,13 @@ impl Search {
         Ok(search)
     }
 
-    /// SIGKILL.
+    /// Kills the server with SIGKILL.
     pub fn kill(&mut self) -> Result<()> {
         self.server.take().context("it does not run")?.kill()
     }
 
-    /// After a kill, with its data and address. It returns when the node serves; its indexes may still be recovering.
+    /// Restarts the node with the same data and address. Returns once it serves, though indexes may
+    /// still be recovering.
     pub fn start_again(&mut self) -> Result<()> {
         let mut java = install::java(&self.product.install()?);
         java.arg(format!("{:?}", self.product)).args(&self.settings);
@@ -109,7 +111,7 @@ impl Search {
         format!("http://{}", self.address)
     }
 
-    /// Fails unless the status says success.
+    /// Sends a request, failing on a non-success status.
     pub fn request(&self, method: &str, path: &str, body: &str) -> Result<Value> {
         let mut curl = Command::new("curl");
         curl.args(["-sS", "--fail-with-body", "--noproxy", "*", "-X", method])
@@ -120,7 +122,7 @@ impl Search {
         Ok(serde_json::from_str(&process::run(&mut curl, body)?)?)
     }
 
-    /// The documents of an index, also those that have just been written.
+    /// Counts an index's documents, including recent writes.
     pub fn count(&self, index: &str) -> Result<u64> {
         self.request("POST", &format!("/{index}/_refresh"), "")?;
         self.request("GET", &format!("/{index}/_count"), "")?["count"].as_u64().context("no count")

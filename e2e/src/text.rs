@@ -1,4 +1,4 @@
-//! Texts of the size of a book, and what the tools of any Unix say of their words.
+//! Generated book-sized texts and reference word counts from Unix tools.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -14,8 +14,8 @@ pub type Counts = BTreeMap<String, u64>;
 const WORDS_IN_LANGUAGE: u64 = 8_000;
 const WORDS_IN_LINE: u64 = 11;
 
-/// A text of at least `size` bytes, the same for the same `seed`: words as unevenly spread as in a real
-/// language (Zipf's law), with capitals, punctuation, and an empty line now and then.
+/// Generates at least `size` bytes of deterministic text with Zipf-distributed words, capitals,
+/// punctuation and blank lines.
 pub fn book(size: usize, seed: u64) -> String {
     let mut random = Random(seed);
     let mut text = String::with_capacity(size + 128);
@@ -44,7 +44,7 @@ pub fn book(size: usize, seed: u64) -> String {
     text
 }
 
-/// The word of a rank: syllables, so that frequent words are short.
+/// Builds a word from syllables, so that frequent words are short.
 fn word(rank: u64) -> String {
     const SYLLABLES: [&str; 20] = [
         "vl", "ta", "va", "mo", "re", "ka", "pra", "ha", "le", "be", "ru", "most", "o", "di",
@@ -58,7 +58,7 @@ fn word(rank: u64) -> String {
     word
 }
 
-/// A generator of numbers that needs no crate and gives the same on every machine (SplitMix64).
+/// A portable SplitMix64 generator.
 struct Random(u64);
 
 impl Random {
@@ -74,15 +74,15 @@ impl Random {
         self.next() % limit
     }
 
-    /// A rank below `limit`, rank r about as often as 1/r.
+    /// Samples a rank r below `limit` with probability roughly proportional to 1/r.
     fn zipf(&mut self, limit: u64) -> u64 {
         let uniform = self.next() as f64 / u64::MAX as f64;
         ((limit as f64).powf(uniform) - 1.0) as u64
     }
 }
 
-/// The counts of lower-cased words by `tr`, `sort` and `uniq -c`. A word is a run of letters, digits and
-/// underscores, which for ASCII is what the example's `\W+` leaves.
+/// Counts lowercased words with `tr`, `sort` and `uniq -c`. For ASCII, words match the example's
+/// `\W+` split.
 pub fn counts_by_unix_tools(text: &str) -> Result<Counts> {
     let script = r"tr 'A-Z' 'a-z' | tr -sc 'a-z0-9_' '\n' | grep -v '^$' | LC_ALL=C sort | uniq -c";
     let output = process::run(Command::new("sh").args(["-c", script]), text)?;
@@ -95,8 +95,8 @@ pub fn counts_by_unix_tools(text: &str) -> Result<Counts> {
         .collect()
 }
 
-/// The counts that lines `word TAB count` end with. A line that is none is an error: nothing that was
-/// written may be torn.
+/// Returns the final counts from `word TAB count` lines. Fails on a malformed line, which indicates
+/// a torn write.
 pub fn last_counts(text: &str) -> Result<Counts> {
     text.lines()
         .map(|line| {
@@ -108,8 +108,8 @@ pub fn last_counts(text: &str) -> Result<Counts> {
         .collect()
 }
 
-/// Says which counts are not between the expected ones and those with `again` counted twice, or nothing when all are: what a
-/// worker that was killed had read and not committed yet is read again (at least once).
+/// Describes any counts outside the range from `expected` to `expected` plus `again`, which
+/// at-least-once redelivery allows.
 pub fn outside(expected: &Counts, again: &Counts, found: &Counts) -> Option<String> {
     let allowed = expected.iter().map(|(word, count)| {
         let found = found.get(word).copied().unwrap_or(0);
@@ -118,7 +118,7 @@ pub fn outside(expected: &Counts, again: &Counts, found: &Counts) -> Option<Stri
     difference(&allowed.collect(), found)
 }
 
-/// Says how two counts differ, or nothing when they agree.
+/// Describes the differences between two sets of counts, if any.
 pub fn difference(expected: &Counts, found: &Counts) -> Option<String> {
     let mut wrong = Vec::new();
     for (word, count) in expected {
@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_book_is_big_enough_and_the_same_every_time() {
+    fn book_is_large_enough_and_deterministic() {
         let text = book(100_000, 7);
         assert!(text.len() >= 100_000 && text.len() < 101_000);
         assert_eq!(text, book(100_000, 7));
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn words_are_spread_as_in_a_language() {
+    fn word_frequencies_are_skewed() {
         let counts = counts_by_unix_tools(&book(200_000, 1)).unwrap();
         let most = counts.values().max().copied().unwrap_or(0);
         assert!(counts.len() > 1000, "{} words", counts.len());
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_read_again_may_count_twice_and_nothing_else() {
+    fn only_redelivered_words_may_count_twice() {
         let counts =
             |pairs: &[(&str, u64)]| pairs.iter().map(|(w, n)| ((*w).to_owned(), *n)).collect();
         let (expected, again): (Counts, Counts) =

@@ -10,7 +10,7 @@ use crate::wait;
 
 const DEADLINE: Duration = Duration::from_secs(180);
 
-/// A User by name.
+/// A handle to a User.
 #[derive(Debug, Clone, Copy)]
 pub struct User<'a> {
     namespace: &'a Namespace,
@@ -18,12 +18,12 @@ pub struct User<'a> {
 }
 
 impl<'a> User<'a> {
-    /// The User of this name, which need not be there yet.
+    /// Creates a handle. The User need not exist yet.
     pub fn of(namespace: &'a Namespace, name: &'a str) -> Self {
         Self { namespace, name }
     }
 
-    /// Applies it with these fields beside `clusterRef`, and waits until it is Ready.
+    /// Applies the User with `clusterRef` and `fields`, and waits until it is Ready.
     pub fn apply(&self, cluster: &str, fields: &Value) -> Result<()> {
         let mut spec = fields.clone();
         spec["clusterRef"] = json!({"name": cluster});
@@ -33,12 +33,12 @@ impl<'a> User<'a> {
         wait::until(&self.object_name(), DEADLINE, || self.namespace.is_ready(&self.object_name()))
     }
 
-    /// What kubectl calls it.
+    /// Returns the kubectl resource name.
     pub fn object_name(&self) -> String {
         format!("users.vltava.dev/{}", self.name)
     }
 
-    /// One key of its Secret.
+    /// Returns a value from the User's Secret.
     pub fn secret(&self, key: &str) -> Result<String> {
         self.namespace.secret(self.name, key)
     }

@@ -1,4 +1,4 @@
-//! `vltava verify` in a pod: load on a cluster, and the verdict on what it kept.
+//! Runs `vltava verify` in a pod to generate load and check durability.
 
 use std::fs::File;
 use std::process::{Child, Command, Stdio};
@@ -16,11 +16,11 @@ use crate::wait;
 pub const TOPIC: &str = "checked";
 const START_DEADLINE: Duration = Duration::from_secs(120);
 const END_DEADLINE: Duration = Duration::from_secs(240);
-/// Until kubectl reads a pod's output.
+/// Time for kubectl to attach to a pod's output.
 const CONNECTS: Duration = Duration::from_secs(2);
 /// Longer than any test: it is ended by a signal.
 const SECONDS: u64 = 3_600;
-/// Records a second.
+/// Records per second.
 const RATE: u32 = 300;
 /// A client that reads its files again when the User's Secret changes.
 const CERTIFICATE_KEYS: &str = "security.protocol=SSL
@@ -30,32 +30,33 @@ ssl.keystore.type=PEM
 ssl.keystore.location=/etc/vltava-user/keystore.pem
 ";
 
-/// How a checker gets in.
+/// A checker's authentication method.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Login {
-    /// Without TLS, as nobody.
+    /// Unauthenticated plaintext.
     Anonymous,
-    /// By the `client.properties` of a User with SCRAM.
+    /// SCRAM, using a User's `client.properties`.
     Password,
-    /// By the files of a User with a certificate.
+    /// Mutual TLS, using a User's certificate files.
     Certificate,
 }
 
-/// A checker at work.
+/// A running checker.
 #[derive(Debug)]
 pub struct Checker<'a> {
     namespace: &'a Namespace,
-    /// Of its pod, and of its User.
+    /// The name of its pod and User.
     name: &'a str,
 }
 
 impl<'a> Checker<'a> {
-    /// Starts to write to a topic of six partitions, with a password, from this node or from wherever there is room.
+    /// Starts writing to a six-partition topic with password authentication, optionally pinned to
+    /// `node`.
     pub fn start(namespace: &'a Namespace, cluster: &str, node: Option<&str>) -> Result<Self> {
         Self::start_as(namespace, cluster, ("checker", Login::Password), node)
     }
 
-    /// The same under a name, beside other checkers.
+    /// Starts a named checker, so that several can run concurrently.
     pub fn start_as(
         namespace: &'a Namespace,
         cluster: &str,
@@ -86,8 +87,8 @@ impl<'a> Checker<'a> {
         Ok(Self { namespace, name })
     }
 
-    /// Waits until its files have the authorities of its User's Secret. The kubelet copies a Secret about once a minute,
-    /// or when the pod changes, and no more once the pod is being deleted.
+    /// Waits until the mounted files have the CAs from the User's Secret. The kubelet syncs Secrets
+    /// about once a minute or on pod changes, and stops once the pod is terminating.
     pub fn wait_for_current_files(&self) -> Result<()> {
         let trusted = User::of(self.namespace, self.name).secret("ca.crt")?;
         self.namespace.kubectl(&["annotate", "pod", self.name, "refresh=now"], "")?;
@@ -99,10 +100,11 @@ impl<'a> Checker<'a> {
         })
     }
 
-    /// Ends the load and gives what the checker says of it.
+    /// Stops the load and returns the report.
     pub fn finish(self) -> Result<Report> {
         let output = tempfile::NamedTempFile::new()?;
-        // Followed, because the pod is gone when it has ended; not earlier, because an API server may have been away.
+        // Follow the log, since the pod disappears on exit. Start only now, in case the API server
+        // was down.
         let mut logs = self.follow(output.reopen()?)?;
         std::thread::sleep(CONNECTS);
         self.namespace.kubectl(&["delete", "pod", self.name, "--wait=false"], "")?;

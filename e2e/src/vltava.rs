@@ -14,7 +14,7 @@ use crate::{process, wait};
 const START_DEADLINE: Duration = Duration::from_secs(60);
 const STOP_DEADLINE: Duration = Duration::from_secs(60);
 
-/// The command `vltava` with these arguments.
+/// Builds a `vltava` command.
 pub fn command<S: AsRef<std::ffi::OsStr>>(
     arguments: impl IntoIterator<Item = S>,
 ) -> Result<Command> {
@@ -25,30 +25,29 @@ pub fn command<S: AsRef<std::ffi::OsStr>>(
     Ok(command)
 }
 
-/// Runs `vltava` to its end and gives its output; fails if it fails.
+/// Runs `vltava` and returns its output. Fails on a nonzero exit.
 pub fn run(arguments: &[&str], input: &str) -> Result<String> {
     process::run(&mut command(arguments)?, input)
 }
 
-/// The first of several consecutive ports that nobody has. They lie below those that systems give to clients' connections, so that nobody
-/// gets one meanwhile.
+/// Returns the first of `count` consecutive free ports, below the ephemeral range to avoid races.
 pub fn free_ports(count: u16) -> Result<u16> {
-    // Tests run side by side, and the ports of one are free before its servers start and after it has killed them.
+    // Never reuse a range, since a concurrent test's ports appear free while its servers are down.
     static GIVEN: AtomicU16 = AtomicU16::new(0);
     let is_free = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
-    // A place of its own for each process.
+    // Use a separate range per process.
     let begin = 10_000 + (std::process::id() % 200) as u16 * 100;
     let firsts = std::iter::repeat_with(|| begin + GIVEN.fetch_add(count, Ordering::Relaxed));
     let mut firsts = firsts.take_while(|first| *first < 32_000);
     firsts.find(|first| (*first..first + count).all(is_free)).context("all ports are taken")
 }
 
-/// An address of this machine's loopback that nobody listens on now.
+/// Returns a free loopback address.
 pub fn free_address() -> Result<SocketAddr> {
     Ok(TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?)
 }
 
-/// A `vltava` that runs until it is ended, at the latest when this is dropped.
+/// A long-running `vltava` process, killed on drop.
 #[derive(Debug)]
 pub struct Server {
     child: Child,
@@ -56,7 +55,7 @@ pub struct Server {
 }
 
 impl Server {
-    /// Starts it, all output into the file `log` (after what is there already).
+    /// Starts the process, appending its output to `log`.
     pub fn start(mut command: Command, log: &Path) -> Result<Self> {
         let file = File::options().create(true).append(true).open(log)?;
         let child = command
@@ -68,7 +67,7 @@ impl Server {
         Ok(Self { child, log: log.to_owned() })
     }
 
-    /// Waits until somebody listens on `address`; fails with the log if the process ends before.
+    /// Waits until `address` accepts connections. Fails with the log if the process exits first.
     pub fn listens_on(self, address: SocketAddr) -> Result<Self> {
         self.until(&format!("a listener on {address}"), |_| {
             TcpStream::connect(address)?;
@@ -76,7 +75,7 @@ impl Server {
         })
     }
 
-    /// Waits until it has written `text`; fails with the log if the process ends before.
+    /// Waits until the log contains `text`. Fails with the log if the process exits first.
     pub fn says(self, text: &str) -> Result<Self> {
         self.until(&format!("`{text}`"), |log| {
             ensure!(log.contains(text), "it has not said so");
@@ -98,30 +97,30 @@ impl Server {
         Ok(self)
     }
 
-    /// What it has written so far.
+    /// Returns the output so far.
     pub fn log(&self) -> String {
         std::fs::read_to_string(&self.log).unwrap_or_default()
     }
 
-    /// Its process id.
+    /// Returns the process ID.
     pub fn pid(&self) -> u32 {
         self.child.id()
     }
 
-    /// SIGKILL: it gets no chance to put anything in order.
+    /// Kills the process with SIGKILL.
     pub fn kill(mut self) -> Result<()> {
         self.child.kill()?;
         self.child.wait()?;
         Ok(())
     }
 
-    /// Sends it a signal, such as `STOP`.
+    /// Sends a signal, such as `STOP`.
     pub fn signal(&self, name: &str) -> Result<()> {
         process::run(Command::new("kill").args(["-s", name, &self.child.id().to_string()]), "")
             .map(drop)
     }
 
-    /// SIGTERM, as Kubernetes and service managers do; fails if it does not end with success.
+    /// Sends SIGTERM. Fails unless the process exits successfully.
     pub fn terminate(mut self) -> Result<()> {
         self.signal("TERM")?;
         let status = wait::until("it to end after SIGTERM", STOP_DEADLINE, || {
@@ -134,7 +133,7 @@ impl Server {
         Ok(())
     }
 
-    /// Whether it still runs.
+    /// Returns whether the process is running.
     pub fn runs(&mut self) -> bool {
         matches!(self.child.try_wait(), Ok(None))
     }
@@ -142,29 +141,29 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        // Already ended is as good.
+        // The process may already have exited.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
-/// `vltava broker` with its data in `dir`, on a free port; gives the address for clients.
+/// Starts `vltava broker` on a free port with its data in `dir`. Also returns its client address.
 pub fn broker(dir: &Path) -> Result<(Server, SocketAddr)> {
     let address = free_address()?;
     Ok((broker_at(dir, address)?, address))
 }
 
-/// The same at an address that is given, such as that of one that was killed.
+/// Starts a broker at `address`, for example to restart a killed one.
 pub fn broker_at(dir: &Path, address: SocketAddr) -> Result<Server> {
     broker_with(dir, address, &[])
 }
 
-/// The same with properties, each as `key=value`.
+/// Starts a broker with extra `key=value` properties.
 pub fn broker_with(dir: &Path, address: SocketAddr, properties: &[&str]) -> Result<Server> {
     start_broker(dir, (address, address), properties)
 }
 
-/// As [`broker_at`] behind a proxy, which is what it advertises.
+/// Like [`broker_at`], but advertises `proxy`.
 pub fn broker_behind(dir: &Path, address: SocketAddr, proxy: SocketAddr) -> Result<Server> {
     start_broker(dir, (address, proxy), &[])
 }

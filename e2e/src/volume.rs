@@ -1,4 +1,4 @@
-//! The volume of a broker: asked to be replaced, and lost.
+//! Helpers to replace or lose a broker's volume.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::{node, wait};
 
 const DEADLINE: Duration = Duration::from_secs(240);
 
-/// The claim of one broker.
+/// A broker's PersistentVolumeClaim.
 #[derive(Debug, Clone)]
 pub struct Claim<'a> {
     namespace: &'a Namespace,
@@ -20,7 +20,7 @@ pub struct Claim<'a> {
 }
 
 impl<'a> Claim<'a> {
-    /// Of this broker.
+    /// Returns the claim of broker `id`.
     pub fn of(namespace: &'a Namespace, brokers: &Brokers<'_>, id: i32) -> Self {
         let name = format!("data-{}-{id}", brokers.name());
         Self { namespace, name, pod: brokers.pod_name(id) }
@@ -30,7 +30,7 @@ impl<'a> Claim<'a> {
         self.namespace.object(&format!("persistentvolumeclaim/{}", self.name))
     }
 
-    /// Its UID: another one's is another volume's.
+    /// Returns the claim's UID, which changes when the volume is replaced.
     pub fn uid(&self) -> Result<String> {
         let object = self.object()?;
         Ok(object["metadata"]["uid"].as_str().context("a claim without UID")?.to_owned())
@@ -42,7 +42,7 @@ impl<'a> Claim<'a> {
         self.namespace.kubectl(&annotate, "").map(drop)
     }
 
-    /// Waits until another claim than that one is in its place.
+    /// Waits until the claim has a UID other than `uid`.
     pub fn until_other_than(&self, uid: &str) -> Result<()> {
         wait::until(&format!("another claim {}", self.name), DEADLINE, || {
             ensure!(self.uid()? != uid, "it is still the old one");
@@ -50,13 +50,13 @@ impl<'a> Claim<'a> {
         })
     }
 
-    /// Loses the volume as when the machine with its disk is gone for good: the PersistentVolume is deleted, the broker is
-    /// killed, and what was in the folder is gone. The claim stays, and Kubernetes calls it `Lost`.
+    /// Simulates permanent disk loss by deleting the PersistentVolume and its data and killing the
+    /// broker. The claim becomes `Lost`.
     pub fn lose(&self) -> Result<()> {
         let volume = self.object()?["spec"]["volumeName"].as_str().context("not bound")?.to_owned();
         let (node, folder) = place(&volume)?;
         kubectl(["delete", "pv", &volume, "--wait=false"], "")?;
-        // A volume that a claim is bound to is kept by these.
+        // Finalizers would keep a bound volume.
         let keep_nothing = r#"{"metadata":{"finalizers":null}}"#;
         kubectl(["patch", "pv", &volume, "--type=merge", "--patch", keep_nothing], "")?;
         wait::until(&format!("{} to be Lost", self.name), DEADLINE, || {
@@ -75,7 +75,7 @@ impl<'a> Claim<'a> {
     }
 }
 
-/// Node and folder of a volume.
+/// Returns a volume's node and directory.
 fn place(volume: &str) -> Result<(String, String)> {
     let text = kubectl(["get", "pv", volume, "--output", "json"], "")?;
     let object: Value = serde_json::from_str(&text)?;

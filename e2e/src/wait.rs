@@ -1,4 +1,4 @@
-//! Waiting for something that comes by itself, and saying what was there instead if it does not.
+//! Polling with a timeout.
 
 use std::time::{Duration, Instant};
 
@@ -6,8 +6,7 @@ use anyhow::{Result, bail};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Asks again and again until `probe` gives a value; after `deadline` fails with `what` and the last
-/// thing that `probe` said instead.
+/// Polls `probe` until it succeeds. After `deadline`, fails with `what` and the last error.
 pub fn until<T>(what: &str, deadline: Duration, mut probe: impl FnMut() -> Result<T>) -> Result<T> {
     let end = Instant::now() + deadline;
     loop {
@@ -28,7 +27,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn asks_until_it_gets_an_answer() {
+    fn polls_until_success() {
         let mut asked = 0;
         let value = until("three", Duration::from_secs(60), || {
             asked += 1;
@@ -39,7 +38,7 @@ mod tests {
     }
 
     #[test]
-    fn says_what_was_there_instead() {
+    fn timeout_reports_last_error() {
         let error = until("ever", Duration::ZERO, || -> Result<()> { bail!("nothing yet") });
         let error = error.unwrap_err().to_string();
         assert!(error.contains("ever") && error.contains("nothing yet"), "{error}");

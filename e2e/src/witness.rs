@@ -1,5 +1,4 @@
-//! Somebody who looks on while a test hurts a cluster: whether the object ever says Ready while its pods are not, and which
-//! pods were replaced or restarted.
+//! Observes a cluster during faults, recording incorrect Ready conditions and pod restarts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,26 +12,26 @@ use serde_json::Value;
 use crate::kubectl::{self, condition, is_ready};
 
 const INTERVAL: Duration = Duration::from_millis(500);
-/// How long the object may go on saying Ready after a pod has become unready: the operator has to hear of it.
+/// Grace period for the operator to notice an unready pod.
 const STALE: Duration = Duration::from_secs(10);
 
-/// One broker's pod at one moment.
+/// A snapshot of a broker's pod.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Broker {
     uid: String,
     restarts: u64,
     ready: bool,
-    /// Whether its container is ready, whatever the control plane makes of its node.
+    /// Whether the container is ready, regardless of the node's status.
     serves: bool,
 }
 
-/// The object and its pods at one moment.
+/// A snapshot of the Cluster and its pods.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct Sample {
-    /// Whether the object says that it is what its newest spec asks for.
+    /// Whether the Cluster reports Ready for its latest generation.
     claims: bool,
     wanted: usize,
-    /// By name.
+    /// Keyed by pod name.
     brokers: BTreeMap<String, Broker>,
 }
 
@@ -71,20 +70,20 @@ fn broker(pod: &Value) -> (String, Broker) {
     (text("name"), Broker { uid, restarts, ready: ready && !goes, serves: serves && !goes })
 }
 
-/// What has been seen so far.
+/// The accumulated observations.
 #[derive(Debug, Default)]
 pub struct Seen {
     samples: usize,
-    /// The last sample; `None` if the API server did not answer since.
+    /// The last sample. `None` after an API server failure.
     last: Option<Sample>,
-    /// Since when the object says Ready and its pods are not.
+    /// When the Cluster started reporting Ready with unready pods.
     wrong_since: Option<Duration>,
     findings: Vec<String>,
     /// Pod → uid → restarts.
     pods: BTreeMap<String, BTreeMap<String, u64>>,
     /// Pods that have served.
     served: BTreeSet<String>,
-    /// Those of them that did not at the same time, each set once.
+    /// Distinct sets of those pods that were unavailable simultaneously.
     away: BTreeSet<BTreeSet<String>>,
 }
 
@@ -118,15 +117,15 @@ impl Seen {
         self.wrong_since = None;
     }
 
-    /// Fails if more brokers than this, of those that had served, did not at the same time.
+    /// Fails if more than `brokers` previously ready brokers were unavailable simultaneously.
     pub fn at_most_away(&self, brokers: usize) -> Result<()> {
         let too_many = self.away.iter().find(|away| away.len() > brokers);
         ensure!(too_many.is_none(), "at the same time {too_many:?} were away");
         Ok(())
     }
 
-    /// Fails if brokers of two zones, of those that had served, did not at the same time, or if no two of a zone ever did.
-    /// `zones`: by pod.
+    /// Fails if previously ready brokers in two zones were unavailable simultaneously, or if no two
+    /// in one zone ever were. `zones` is keyed by pod.
     pub fn one_zone_away(&self, zones: &BTreeMap<String, String>) -> Result<()> {
         for away in &self.away {
             let zone = |pod: &String| zones.get(pod).with_context(|| format!("{pod} has no zone"));
@@ -141,7 +140,8 @@ impl Seen {
         Ok(())
     }
 
-    /// Fails if Ready was ever claimed early, or if a pod was replaced or restarted more often than `hurt` says.
+    /// Fails if Ready was reported early, or a pod was replaced or restarted more often than `hurt`
+    /// allows.
     pub fn judge(&self, hurt: &BTreeMap<String, usize>) -> Result<()> {
         ensure!(self.samples > 0, "nothing was seen");
         ensure!(
@@ -164,8 +164,8 @@ impl Seen {
     }
 }
 
-/// Whether the object has begun to say Ready although a pod was not ready before and is not now. A pod that was ready a
-/// moment ago has been hurt since, which nobody can know yet.
+/// Returns whether the Cluster became Ready while a pod was unready in both samples. A pod that
+/// just failed does not count.
 fn is_early(last: &Sample, now: &Sample) -> bool {
     let was_ready = |name: &String| last.brokers.get(name).is_some_and(|b| b.ready);
     let missing = now.brokers.len() != now.wanted && last.brokers.len() != now.wanted;
@@ -173,7 +173,7 @@ fn is_early(last: &Sample, now: &Sample) -> bool {
     !last.claims && (missing || unready)
 }
 
-/// Looks on in a thread of its own until it is asked what it saw.
+/// A background thread that samples a Cluster.
 #[derive(Debug)]
 pub struct Witness {
     stop: Arc<AtomicBool>,
@@ -181,7 +181,7 @@ pub struct Witness {
 }
 
 impl Witness {
-    /// Begins to look at this Cluster.
+    /// Starts observing a Cluster.
     pub fn start(namespace: &str, cluster: &str) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
         let (stopped, namespace, cluster) =
@@ -200,7 +200,7 @@ impl Witness {
         Self { stop, thread: Some(thread) }
     }
 
-    /// Ends it and gives what it saw.
+    /// Stops observing and returns the results.
     pub fn finish(mut self) -> Result<Seen> {
         self.stop.store(true, Ordering::Relaxed);
         let thread = self.thread.take().context("it has ended")?;
@@ -243,17 +243,17 @@ mod tests {
     }
 
     #[test]
-    fn ready_while_a_pod_has_never_been_is_early() {
+    fn ready_before_all_pods_is_early() {
         let (yes, no) = (true, false);
         assert!(seen(&[(0, sample(no, &[yes, no])), (1, sample(yes, &[yes, yes]))]).is_ok());
         assert!(seen(&[(0, sample(no, &[yes, no])), (1, sample(yes, &[yes, no]))]).is_err());
         assert!(seen(&[(0, sample(no, &[yes])), (1, sample(yes, &[yes]))]).is_err());
-        // It was killed in this very moment.
+        // The pod was killed between the samples.
         assert!(seen(&[(0, sample(no, &[yes, yes])), (1, sample(yes, &[yes, no]))]).is_ok());
     }
 
     #[test]
-    fn ready_may_be_claimed_a_little_longer_and_no_more() {
+    fn stale_ready_is_allowed_only_within_grace_period() {
         let (whole, wrong) = (sample(true, &[true, true]), sample(true, &[true, false]));
         assert!(seen(&[(0, whole.clone()), (1, wrong.clone()), (9, wrong.clone())]).is_ok());
         assert!(seen(&[(0, whole.clone()), (1, wrong.clone()), (12, wrong.clone())]).is_err());
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn brokers_away_at_the_same_time_are_counted_once_they_have_served() {
+    fn counts_unavailable_brokers_only_after_first_ready() {
         let mut seen = Seen::default();
         for ready in [[true, false], [true, true], [false, true], [true, false]] {
             seen.look(Duration::ZERO, sample(false, &ready));
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn brokers_of_one_zone_may_be_away_together_and_of_two_not() {
+    fn allows_simultaneous_outages_only_within_one_zone() {
         let seen = |ready: &[[bool; 2]]| {
             let mut seen = Seen::default();
             for ready in ready {
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn only_pods_that_were_hurt_may_have_another_life() {
+    fn only_targeted_pods_may_restart() {
         let mut again = sample(true, &[true, true]);
         again.brokers.get_mut("c-0-0").unwrap().uid = "other".to_owned();
         again.brokers.get_mut("c-0-0").unwrap().restarts = 1;

@@ -1,5 +1,5 @@
-//! `cargo xtask bench`: figures beside Apache Kafka in the same run. A command of its own, never part of `test`:
-//! figures are read, not asserted.
+//! `cargo xtask bench`: figures beside Apache Kafka in the same run. A command of its own, never
+//! part of `test`: figures are read, not asserted.
 
 use std::path::PathBuf;
 
@@ -16,7 +16,8 @@ pub(crate) struct Args {
     /// Counted runs of each row and broker [default: 3, and 1 of connectors and streams]
     #[arg(long)]
     runs: Option<usize>,
-    /// Only these parts: single, three, compact, latency, many, failover, secure, connections, move, connect, jdbc, connectors, streams
+    /// Only these parts: single, three, compact, latency, many, failover, secure, connections,
+    /// move, connect, jdbc, connectors, streams
     #[arg(long, value_delimiter = ',')]
     part: Vec<String>,
     /// Only rows whose name contains this; of streams, any of several separated by commas
@@ -31,7 +32,8 @@ pub(crate) struct Args {
     /// Fill the memory first, as on a machine that has run for long; else it is taken as it is
     #[arg(long)]
     full_memory: bool,
-    /// A sentence about the image's size for the report, such as "21 MB (distroless base and binary)"
+    /// A sentence about the image's size for the report, such as "21 MB (distroless base and
+    /// binary)"
     #[arg(long)]
     image_size: Option<String>,
     /// The page in which the measured sections are replaced
@@ -40,7 +42,8 @@ pub(crate) struct Args {
     /// Streams: only this guarantee: at-least-once or exactly-once
     #[arg(long)]
     guarantee: Option<String>,
-    /// Streams: only these systems: kafka, rust, declared. Without kafka the tables go to standard output
+    /// Streams: only these systems: kafka, rust, declared. Without kafka the tables go to standard
+    /// output
     #[arg(long)]
     system: Option<String>,
     /// Streams: records that are generated for each row, in place of the row's own number
@@ -49,7 +52,8 @@ pub(crate) struct Args {
     /// Streams: MB of state that are restored [default: 5000]
     #[arg(long)]
     restore_mb: Option<u64>,
-    /// Streams: a command that runs our worker, such as "perf record -g -o /tmp/{app}.data --"; the tables go to standard output
+    /// Streams: a command that runs our worker, such as "perf record -g -o /tmp/{app}.data --"; the
+    /// tables go to standard output
     #[arg(long)]
     wrap: Option<String>,
 }
@@ -75,7 +79,8 @@ impl Args {
     }
 }
 
-/// With `vltava` among the packages, the libraries have the features with which they are built already.
+/// With `vltava` among the packages, the libraries have the features with which they are built
+/// already.
 fn build(args: &Args) -> Result<()> {
     let mut build = cargo();
     build.args(["build", "--locked", "--release", "--package", "bench", "--package", "vltava"]);

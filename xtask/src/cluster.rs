@@ -1,5 +1,6 @@
-//! `cargo xtask cluster`: a three-node Kubernetes cluster on this machine, by kind. The work is done by
-//! the scripts in `e2e/cluster`; this names the cluster, finds the binary and tells what to do next.
+//! `cargo xtask cluster`: a three-node Kubernetes cluster on this machine, by kind. The work is
+//! done by the scripts in `e2e/cluster`; this names the cluster, finds the binary and tells what to
+//! do next.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -54,7 +55,8 @@ pub(crate) fn run(command: &Command) -> Result<()> {
     }
 }
 
-/// What a cluster needs: little where Docker runs, all of a node's making on Debian as root elsewhere.
+/// What a cluster needs: little where Docker runs, all of a node's making on Debian as root
+/// elsewhere.
 pub(crate) fn needs() -> Vec<Need> {
     let mut needs = vec![Need::elsewhere(
         "go",

@@ -1,4 +1,5 @@
-//! `cargo xtask connectors`: connectors and the REST proxy against real servers, which their tests install and start.
+//! `cargo xtask connectors`: connectors and the REST proxy against real servers, which their tests
+//! install and start.
 
 use anyhow::Result;
 
@@ -23,12 +24,14 @@ const HDFS_NEEDS: &[Need] = &[
     Need::debian("kinit", "krb5-user", "HDFS with Kerberos"),
 ];
 
-/// The parts whose servers start in seconds. The others need large programs in Java: Hadoop, OpenSearch, Elasticsearch, Artemis.
+/// The parts whose servers start in seconds. The others need large programs in Java: Hadoop,
+/// OpenSearch, Elasticsearch, Artemis.
 const LIGHT: [&str; 4] = ["cdc::", "mirror::", "objects::", "rest::"];
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Only tests whose names contain one of these, such as objects::, hdfs::, elasticsearch::, mirror::, jms::, cdc:: or rest::
+    /// Only tests whose names contain one of these, such as objects::, hdfs::, elasticsearch::,
+    /// mirror::, jms::, cdc:: or rest::
     filters: Vec<String>,
     /// Leave out tests whose names contain this. Those with `large::` take long
     #[arg(long)]

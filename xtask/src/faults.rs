@@ -1,4 +1,5 @@
-//! `cargo xtask faults`: real brokers under faults, into docs/concepts/failure-modes.md. The short set is a stage of `test`.
+//! `cargo xtask faults`: real brokers under faults, into docs/concepts/failure-modes.md. The short
+//! set is a stage of `test`.
 
 use std::ffi::OsStr;
 use std::path::PathBuf;
@@ -43,7 +44,8 @@ pub(crate) struct Args {
     /// Where the report goes, such as docs/concepts/failure-modes.md; standard output when absent
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// The `vltava` binary of an earlier release, for scenarios that upgrade from it; without it they are left out
+    /// The `vltava` binary of an earlier release, for scenarios that upgrade from it; without it
+    /// they are left out
     #[arg(long, value_name = "BINARY")]
     older: Option<PathBuf>,
     /// Run what is broken on purpose: the checker has to find it

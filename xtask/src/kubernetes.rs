@@ -1,5 +1,6 @@
-//! `cargo xtask kubernetes`: what may befall a cluster of brokers on a real three-node Kubernetes, and the table of what
-//! its clients saw. The stage of `cargo xtask test` runs the short set among its other tests.
+//! `cargo xtask kubernetes`: what may befall a cluster of brokers on a real three-node Kubernetes,
+//! and the table of what its clients saw. The stage of `cargo xtask test` runs the short set among
+//! its other tests.
 
 use std::ffi::OsString;
 use std::path::PathBuf;

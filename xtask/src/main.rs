@@ -36,7 +36,8 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Generate Kafka's messages in `common/protocol/src/generated` out of `common/protocol/schemas`
+    /// Generate Kafka's messages in `common/protocol/src/generated` out of
+    /// `common/protocol/schemas`
     Codegen(generated::Args),
     /// Write all generated files anew (or, with --check, say which ones are out of date)
     Generate(generated::Args),
@@ -48,13 +49,15 @@ enum Command {
     Dist(dist::Args),
     /// Measure against Apache Kafka, side by side, into docs/performance.md
     Bench(bench::Args),
-    /// Hurt real brokers under load and judge what their clients saw, into docs/concepts/failure-modes.md
+    /// Hurt real brokers under load and judge what their clients saw, into
+    /// docs/concepts/failure-modes.md
     Faults(faults::Args),
     /// Simulate quorums and whole clusters from any number of seeds
     Sim(sim::Args),
     /// Compare the schema registry with Apicurio Registry, and use it with Java serializers
     Registry,
-    /// Test connectors and the REST proxy against real servers, which are killed, cut off and filled
+    /// Test connectors and the REST proxy against real servers, which are killed, cut off and
+    /// filled
     Connectors(connectors::Args),
     /// Write the Helm chart's copies of the definitions and render the chart
     Chart(generated::Args),

@@ -16,8 +16,9 @@ pub(crate) fn command(program: impl AsRef<OsStr>) -> Command {
     command
 }
 
-/// The cargo that runs us, without what it told us of ourselves: some build scripts (ring's) are run anew, and all that
-/// stands on them is, when these variables differ from those of a cargo that somebody starts by hand.
+/// The cargo that runs us, without what it told us of ourselves: some build scripts (ring's) are
+/// run anew, and all that stands on them is, when these variables differ from those of a cargo that
+/// somebody starts by hand.
 pub(crate) fn cargo() -> Command {
     let mut cargo = command(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     for (name, _) in std::env::vars_os() {
@@ -69,7 +70,8 @@ pub(crate) fn output(command: &mut Command) -> Result<String> {
     Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }
 
-/// Whether a program of this name is in `PATH` (or in the folders where Debian keeps root's programs).
+/// Whether a program of this name is in `PATH` (or in the folders where Debian keeps root's
+/// programs).
 pub(crate) fn have(program: &str) -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&path)

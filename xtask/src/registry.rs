@@ -1,4 +1,5 @@
-//! `cargo xtask registry`: the schema registry beside Apicurio Registry and Flink's Avro serializers.
+//! `cargo xtask registry`: the schema registry beside Apicurio Registry and Flink's Avro
+//! serializers.
 
 use anyhow::Result;
 

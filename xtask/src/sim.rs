@@ -6,7 +6,8 @@ use anyhow::Result;
 
 use crate::process::{cargo, run};
 
-/// Runs between two choices of a first seed do not overlap, unless more than this many seeds are asked for a second.
+/// Runs between two choices of a first seed do not overlap, unless more than this many seeds are
+/// asked for a second.
 const SEEDS_A_SECOND: u64 = 1_000;
 
 #[derive(Debug, clap::Args)]

@@ -7,7 +7,8 @@ pub(crate) use e2e::install::cache_dir;
 
 /// The root of the clone.
 pub(crate) fn root() -> PathBuf {
-    // Cargo sets the variable at run time; the value at compile time serves a binary started by hand.
+    // Cargo sets the variable at run time; the value at compile time serves a binary started by
+    // hand.
     let xtask = std::env::var_os("CARGO_MANIFEST_DIR")
         .map_or_else(|| PathBuf::from(env!("CARGO_MANIFEST_DIR")), PathBuf::from);
     xtask.parent().map(Path::to_path_buf).unwrap_or(xtask)

@@ -1,4 +1,4 @@
-//! Copies many files to and from the bucket, each time with one run of `curl`.
+//! Bulk uploads and downloads with a single `curl` invocation.
 
 use std::fs;
 use std::path::Path;
@@ -10,7 +10,7 @@ use super::{BUCKET, S3, curl};
 use crate::process;
 
 impl S3 {
-    /// Puts files, given as their paths and contents, in any order.
+    /// Uploads `(path, content)` pairs in any order.
     pub fn upload<B: AsRef<[u8]>>(
         &self,
         files: impl IntoIterator<Item = (String, B)>,
@@ -18,7 +18,8 @@ impl S3 {
         upload(&self.url(), files)
     }
 
-    /// The same for files of less than 16 bytes, at a tenth of the cost: the filer takes them, and keeps them with their names.
+    /// Uploads files under 16 bytes through the filer, which stores them inline at a tenth of the
+    /// cost.
     pub fn upload_tiny(&self, files: impl IntoIterator<Item = (String, String)>) -> Result<()> {
         upload(&self.filer_url(), files)
     }

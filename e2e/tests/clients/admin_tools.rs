@@ -1,4 +1,4 @@
-//! Promise: Kafka's own administrative tools work against a cluster of three brokers.
+//! Kafka's admin tools work against a three-broker cluster.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -46,7 +46,7 @@ impl Cluster {
     }
 }
 
-/// Runs the tools one after the other: each takes a second to start, and they share one cluster.
+/// Runs the tools sequentially on one cluster, since each takes a second to start.
 #[test]
 fn kafkas_tools_administer_three_brokers() -> Result<()> {
     let cluster = Cluster::start()?;
@@ -63,7 +63,7 @@ fn kafkas_tools_administer_three_brokers() -> Result<()> {
 
 fn topics(cluster: &Cluster) -> Result<()> {
     let create = ["--create", "--topic", "t", "--replica-assignment", "0:1,1:2"];
-    // The first broker may be there before the others.
+    // The first broker may start before the others.
     wait::until("three brokers", DEADLINE, || cluster.tools.run("TopicCommand", &create))?;
     let described = cluster.describe("t")?;
     ensure!(described.contains("ReplicationFactor: 2"), "{described}");
@@ -144,7 +144,7 @@ fn reassign(cluster: &Cluster) -> Result<()> {
     Ok(())
 }
 
-/// Everything that a throttled move copies goes through the throttle, which `--verify` takes away at the end.
+/// All reassignment traffic is throttled, and `--verify` removes the throttle.
 fn throttled(cluster: &Cluster) -> Result<()> {
     const RECORDS: u64 = 400;
     const RECORD_BYTES: u64 = 1_000;

@@ -1,4 +1,4 @@
-//! What the tests ask of a client.
+//! The common interface of the clients under test.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -19,7 +19,7 @@ const PARTITIONS: &str = "3";
 pub(crate) trait Client {
     fn name(&self) -> &'static str;
 
-    /// Writes the records, in order, all acknowledged when it returns.
+    /// Produces the records in order and waits for all acknowledgements.
     fn produce(
         &self,
         broker: SocketAddr,
@@ -28,8 +28,8 @@ pub(crate) trait Client {
         records: &[Record],
     ) -> Result<()>;
 
-    /// Joins the group, reads `count` records (from the group's offsets, or from the beginning if it has
-    /// none), commits what it has read and leaves.
+    /// Joins the group, reads `count` records (from the group's offsets, or from the beginning if
+    /// it has none), commits what it has read and leaves.
     fn consume(
         &self,
         broker: SocketAddr,
@@ -49,13 +49,13 @@ pub(crate) fn all() -> Result<Vec<Box<dyn Client>>> {
     ])
 }
 
-/// Records with keys that come again, numbered so that their order can be checked.
+/// Generates numbered records with repeating keys.
 pub(crate) fn records(label: &str, count: usize) -> Vec<Record> {
     const KEYS: usize = 17;
     (0..count).map(|i| (format!("key-{}", i % KEYS), format!("{label}-{i}"))).collect()
 }
 
-/// One record a line, as all three clients read and write them.
+/// Formats one record per line, as all three clients expect.
 pub(crate) fn to_lines(records: &[Record]) -> String {
     records.iter().map(|(key, value)| format!("{key}\t{value}\n")).collect()
 }
@@ -72,7 +72,7 @@ pub(crate) fn create_topic(broker: SocketAddr, topic: &str) -> Result<()> {
     vltava::run(&["topic", "create", topic, "-p", PARTITIONS, "--bootstrap", &broker], "").map(drop)
 }
 
-/// Values by key, in the order in which they came: Kafka keeps order for each key.
+/// Groups values by key, preserving order.
 fn by_key(records: &[Record]) -> BTreeMap<&str, Vec<&str>> {
     let mut map = BTreeMap::<&str, Vec<&str>>::new();
     for (key, value) in records {
@@ -81,7 +81,7 @@ fn by_key(records: &[Record]) -> BTreeMap<&str, Vec<&str>> {
     map
 }
 
-/// What was read is what was written, each key in its order.
+/// Checks that `read` matches `written`, including per-key order.
 pub(crate) fn ensure_same(written: &[Record], read: &[Record]) -> Result<()> {
     ensure!(written.len() == read.len(), "wrote {}, read {}", written.len(), read.len());
     let (written, read) = (by_key(written), by_key(read));

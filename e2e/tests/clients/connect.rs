@@ -1,4 +1,5 @@
-//! Promise: Kafka's own Connect runs in distributed mode, and its exactly-once source writes each line once though a worker is killed.
+//! Kafka Connect's exactly-once source writes each line once in distributed mode, despite a killed
+//! worker.
 
 use std::fs::File;
 use std::io::Write as _;
@@ -18,14 +19,14 @@ const DEADLINE: Duration = Duration::from_secs(120);
 const LINES: usize = 300;
 
 #[test]
-fn a_file_becomes_a_topic_once_by_two_workers() -> Result<()> {
+fn file_source_is_exactly_once_with_two_workers() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let (server, broker) = vltava::broker(dir.path())?;
     lines_come_once(dir.path(), broker).with_context(|| server.log())
 }
 
 #[test]
-fn a_file_becomes_a_topic_once_by_two_workers_and_three_brokers() -> Result<()> {
+fn file_source_is_exactly_once_with_two_workers_and_three_brokers() -> Result<()> {
     let cluster = ThreeBrokers::start()?;
     lines_come_once(cluster.folder.path(), cluster.address).with_context(|| cluster.server.log())
 }
@@ -46,7 +47,7 @@ fn lines_come_once(dir: &Path, broker: SocketAddr) -> Result<()> {
     .with_context(|| workers[1].server.log())?;
     has_written(broker, LINES).with_context(|| workers[1].server.log())?;
 
-    // Whichever runs the task: one stays.
+    // Kill whichever worker runs the task. The other remains.
     let task = wait::until("the task to run", DEADLINE, || {
         let status = process::run(&mut curl(workers[0].rest, "/connectors/file/status"), "")?;
         let status: serde_json::Value = serde_json::from_str(&status)?;
@@ -109,7 +110,7 @@ fn put(rest: SocketAddr, path: &str, body: &str) -> Result<()> {
     process::run(&mut command, "").map(drop)
 }
 
-/// Waits for so many lines, and sees that each is there once and in its order.
+/// Waits for `count` lines and checks that each appears once, in order.
 fn has_written(broker: SocketAddr, count: usize) -> Result<()> {
     wait::until(&format!("{count} lines"), DEADLINE, || {
         let mut command = crate::kcat::command(broker);

@@ -1,4 +1,4 @@
-//! Promise: members of a group of the new consumer protocol (KIP-848) share a topic, and Kafka's tools show the group.
+//! KIP-848 group members share a topic, and Kafka's tools describe the group.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -37,7 +37,7 @@ fn share(dir: &std::path::Path, broker: SocketAddr) -> Result<()> {
     wait::until("two members with all partitions", DEADLINE, || {
         let members = describe(&tools, "--members")?;
         ensure!(members.matches("console-consumer").count() == 2, "{members}");
-        // By the last column.
+        // Read the last column.
         let counts: Vec<usize> = members
             .lines()
             .filter(|line| line.starts_with(GROUP))

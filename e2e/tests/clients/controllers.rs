@@ -1,4 +1,4 @@
-//! Promise: controllers may be nodes of their own, and Kafka's tools find them.
+//! Kafka's tools work with dedicated controller nodes.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -24,7 +24,7 @@ fn node(folder: &Path, id: usize, at: SocketAddr, settings: &[String]) -> Result
 }
 
 #[test]
-fn kafkas_tools_find_controllers_of_their_own() -> Result<()> {
+fn kafka_tools_find_dedicated_controllers() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let addresses = [vltava::free_address()?, vltava::free_address()?, vltava::free_address()?];
     let voters = addresses.iter().zip(100..).map(|(at, id)| format!("{id}@{at}"));
@@ -43,7 +43,7 @@ fn kafkas_tools_find_controllers_of_their_own() -> Result<()> {
     nodes.push(node(folder.path(), 0, broker, &settings)?);
 
     let tools = Tools::from_environment(broker)?;
-    // Sent to the broker that is named as the controller; it passes it on.
+    // The broker advertised as controller forwards the request.
     let create = ["--create", "--topic", "t"];
     wait::until("the broker", DEADLINE, || tools.run("TopicCommand", &create))?;
     let controller = addresses[2].to_string();

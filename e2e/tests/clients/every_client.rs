@@ -1,4 +1,4 @@
-//! Promise: every Kafka client works unmodified.
+//! Every Kafka client works unmodified.
 
 use std::net::SocketAddr;
 
@@ -8,7 +8,7 @@ use e2e::vltava;
 use crate::client::{self, CODECS, Client, Record, create_topic, ensure_same};
 
 #[test]
-fn each_client_produces_with_every_codec_and_consumes_in_a_group_that_remembers() -> Result<()> {
+fn each_client_produces_with_every_codec_and_resumes_from_group_offsets() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let (server, broker) = vltava::broker(dir.path())?;
     for client in client::all()? {
@@ -31,7 +31,7 @@ fn produce_and_consume(client: &dyn Client, broker: SocketAddr) -> Result<()> {
     let read = client.consume(broker, &topic, &group, written.len())?;
     ensure_same(&written, &read)?;
 
-    // The group goes on where it was: what comes now is what is new, and nothing else.
+    // The group resumes from its offsets and receives only new records.
     let more = client::records("more", 10);
     client.produce(broker, &topic, "none", &more)?;
     let read = client.consume(broker, &topic, &group, more.len())?;
@@ -54,7 +54,8 @@ fn each_client_reads_what_the_others_wrote() -> Result<()> {
     for client in &clients {
         let group = format!("reader-{}", client.name());
         let read = client.consume(broker, "shared", &group, written.len())?;
-        // Clients may choose partitions differently, so order is only kept within each writer's records.
+        // Clients may choose partitions differently, so order is only kept within each writer's
+        // records.
         for writer in &clients {
             let of_writer = |records: &[Record]| -> Vec<Record> {
                 let prefix = format!("{}-", writer.name());

@@ -20,7 +20,7 @@ impl Java {
         Ok(Self { classpath })
     }
 
-    /// The same with the classes of the Java files in `sources`, which are compiled into `classes`.
+    /// Compiles `sources` into `classes` and adds them to the class path.
     pub(crate) fn with_sources(self, sources: &str, classes: &Path) -> Result<Self> {
         let mut javac = Command::new("javac");
         javac.args(["-proc:none", "-cp", &self.classpath, "-d"]).arg(classes);
@@ -32,10 +32,10 @@ impl Java {
         Ok(Self { classpath: format!("{}:{}", self.classpath, classes.display()) })
     }
 
-    /// A Java program by its class.
+    /// Builds a command that runs `class`.
     pub(crate) fn program(&self, class: &str) -> Command {
         let mut command = Command::new("java");
-        // A short life: the quick compiler alone, and a small heap.
+        // The JVM is short-lived, so use only C1 and a small heap.
         command.args(["-XX:TieredStopAtLevel=1", "-Xmx256m", "-cp", &self.classpath, class]);
         command
     }
@@ -61,7 +61,7 @@ impl Client for Java {
     ) -> Result<()> {
         let mut command = self.command("org.apache.kafka.tools.ConsoleProducer", broker, topic);
         command.args(["--compression-codec", codec, "--reader-property", "parse.key=true"]);
-        // It reports a record that could not be sent, and ends with success all the same.
+        // The tool logs send failures but still exits successfully.
         let finished = process::try_run(&mut command, &to_lines(records))?;
         let output = finished.stdout + &finished.stderr;
         anyhow::ensure!(
@@ -98,7 +98,7 @@ impl Tools {
         Ok(Self { classpath: Java::from_environment()?.classpath, broker })
     }
 
-    /// Runs a tool of `org.apache.kafka.tools`; gives what it printed.
+    /// Runs a tool from `org.apache.kafka.tools` and returns its output.
     pub(crate) fn run(&self, class: &str, args: &[&str]) -> Result<String> {
         process::run(&mut self.command(class, args), "")
     }
@@ -109,7 +109,7 @@ impl Tools {
         process::run(&mut with(command, &["--bootstrap-controller", at], args), "")
     }
 
-    /// As [`Tools::run`], whatever its exit status; gives all that it printed.
+    /// Like [`Tools::run`], but ignores the exit status and returns all output.
     pub(crate) fn try_run(&self, class: &str, args: &[&str]) -> Result<String> {
         let finished = process::try_run(&mut self.command(class, args), "")?;
         Ok(finished.stdout + &finished.stderr)
@@ -128,7 +128,7 @@ impl Tools {
     fn command(&self, class: &str, args: &[&str]) -> Command {
         let command = self.java(class);
         let broker = self.broker.to_string();
-        // Tools with sub-commands want the address before or after; all take it at the end but one.
+        // These tools need the address before the subcommand.
         if ["MetadataQuorumCommand", "FeatureCommand", "TransactionsCommand"].contains(&class) {
             return with(command, &["--bootstrap-server", &broker], args);
         }

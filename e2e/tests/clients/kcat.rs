@@ -1,4 +1,4 @@
-//! kcat, and with it librdkafka, on which most clients that are not Java's are built.
+//! kcat, which exercises librdkafka, the basis of most non-Java clients.
 
 use std::net::SocketAddr;
 use std::process::Command;
@@ -10,7 +10,7 @@ use crate::client::{Client, Record, from_lines, to_lines};
 
 pub(crate) struct Kcat;
 
-/// kcat's way to write records as our lines.
+/// The kcat format string for one record per line.
 pub(crate) const FORMAT: &str = "%k\t%s\n";
 
 pub(crate) fn command(broker: SocketAddr) -> Command {
@@ -20,7 +20,7 @@ pub(crate) fn command(broker: SocketAddr) -> Command {
 }
 
 impl Kcat {
-    /// All records of a topic, also those of transactions that were aborted.
+    /// Reads all records of a topic, including aborted ones.
     pub(crate) fn read_uncommitted(&self, broker: SocketAddr, topic: &str) -> Result<Vec<Record>> {
         let mut command = command(broker);
         command.args(["-C", "-t", topic, "-o", "beginning", "-e", "-q", "-f", FORMAT]);
@@ -43,7 +43,7 @@ impl Client for Kcat {
     ) -> Result<()> {
         let mut command = command(broker);
         command.args(["-P", "-t", topic, "-K", "\t", "-z", codec]);
-        // Kafka's own partitioner, and its exactly-once producer.
+        // Use Kafka's partitioner and the idempotent producer.
         command.args(["-X", "partitioner=murmur2_random", "-X", "enable.idempotence=true"]);
         process::run(&mut command, &to_lines(records)).map(drop)
     }

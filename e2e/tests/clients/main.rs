@@ -1,5 +1,5 @@
-//! Other people's clients, unmodified, against the broker: librdkafka (kcat and confluent-kafka), Kafka's own Java clients, tools, Streams
-//! and Connect, and kafka-python.
+//! Compatibility tests with unmodified clients: librdkafka (kcat and confluent-kafka),
+//! kafka-python, and Kafka's Java clients, tools, Streams and Connect.
 
 mod admin_tools;
 mod client;

@@ -1,5 +1,6 @@
-//! Clients in Python: kafka-python, which is the whole protocol written once more, and confluent-kafka, which is librdkafka, in groups of
-//! the new consumer protocol. `$KAFKA_PYTHON` and `$LIBRDKAFKA_PYTHON` are interpreters that have them.
+//! Python clients: kafka-python, an independent implementation, and confluent-kafka (librdkafka)
+//! with the new consumer protocol. `$KAFKA_PYTHON` and `$LIBRDKAFKA_PYTHON` name their
+//! interpreters.
 
 use std::ffi::OsString;
 use std::net::SocketAddr;
@@ -37,7 +38,8 @@ impl Python {
         process::run(Command::new(&self.interpreter).arg(script).args(arguments), input)
     }
 
-    /// Writes `count` records of one topic to another, and the group's offsets with them, in transactions, some of which it aborts first.
+    /// Copies `count` records between topics and commits offsets transactionally, aborting some
+    /// attempts.
     pub(crate) fn copy(
         &self,
         broker: SocketAddr,

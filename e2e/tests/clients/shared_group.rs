@@ -1,4 +1,4 @@
-//! Promise: members of a group share a topic's partitions, and take over from one that goes.
+//! Group members share partitions and take over from a failed member.
 
 use std::path::Path;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::kcat::{self, Kcat};
 const DEADLINE: Duration = Duration::from_secs(60);
 const PARTITIONS: usize = 4;
 
-/// A kcat in the group, its records and its messages in one file.
+/// Starts a kcat group member that writes records and logs to one file.
 fn member(broker: std::net::SocketAddr, log: &Path) -> Result<Server> {
     let mut command = kcat::command(broker);
     command.args(["-u", "-f", kcat::FORMAT, "-X", "auto.offset.reset=earliest"]);
@@ -22,7 +22,7 @@ fn member(broker: std::net::SocketAddr, log: &Path) -> Result<Server> {
     Server::start(command, log)
 }
 
-/// Partitions of the member's last assignment, from kcat's own words.
+/// Parses the size of the last assignment from kcat's log.
 fn assigned(server: &Server) -> usize {
     let log = server.log();
     let last = log.lines().rev().find(|line| line.contains("rebalanced"));
@@ -57,7 +57,7 @@ fn two_members_share_the_partitions_and_one_takes_over_when_the_other_dies() -> 
     })?;
     ensure!(!records_of(&first).is_empty() && !records_of(&second).is_empty(), "one had nothing");
 
-    // Killed, it cannot say goodbye: the group notices by the heartbeats that stay away.
+    // A killed member sends no LeaveGroup, so its session must expire.
     second.kill()?;
     wait::until("the first member to have all partitions", DEADLINE, || {
         ensure!(assigned(&first) == PARTITIONS, "it has {}", assigned(&first));

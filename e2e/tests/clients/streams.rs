@@ -1,4 +1,5 @@
-//! Promise: Kafka's own Streams with `exactly_once_v2` counts every word once, though its processes and brokers are killed.
+//! Kafka Streams with `exactly_once_v2` counts every word once, despite killed instances and
+//! brokers.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -19,7 +20,7 @@ const DEADLINE: Duration = Duration::from_secs(120);
 const INPUT: &str = "streams-plaintext-input";
 const OUTPUT: &str = "streams-wordcount-output";
 const WORDS: usize = 20;
-/// Lines that are written at once, each with all words.
+/// Lines per write. Each contains every word.
 const LINES: usize = 50;
 /// Settings of an application with the classic protocol.
 const CLASSIC: &str = "consumer.session.timeout.ms=6000";
@@ -110,7 +111,7 @@ impl<'a> App<'a> {
         Ok(app)
     }
 
-    /// One more process of the application, with a folder of its own.
+    /// Starts another instance with a separate directory.
     fn instance(&self, name: &str) -> Result<Server> {
         let settings = std::fs::read_to_string(self.dir.join("streams.properties"))?;
         let state = self.dir.join(format!("state-{name}"));
@@ -129,7 +130,8 @@ impl<'a> App<'a> {
         Kcat.produce(broker, INPUT, "none", &lines)
     }
 
-    /// Waits until each word's last count is `count`; each count before came once, too: the example writes them all.
+    /// Waits until each word's count is `count`, checking that each intermediate count appeared
+    /// once.
     fn has_counted(&self, broker: SocketAddr, count: usize) -> Result<()> {
         wait::until(&format!("{count} of each word"), DEADLINE, || {
             let counts = self.counts(broker)?;

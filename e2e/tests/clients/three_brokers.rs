@@ -8,9 +8,9 @@ use tempfile::TempDir;
 
 pub(crate) struct ThreeBrokers {
     pub(crate) server: Server,
-    /// Of the first broker.
+    /// The first broker's address.
     pub(crate) address: SocketAddr,
-    /// Of the second broker's metrics.
+    /// The second broker's metrics address.
     pub(crate) metrics: SocketAddr,
     pub(crate) folder: TempDir,
 }
@@ -28,7 +28,7 @@ impl ThreeBrokers {
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let metrics = SocketAddr::from((Ipv4Addr::LOCALHOST, admin_port + 1));
         let server = Server::start(command, &folder.path().join("up.log"))?;
-        // It says where the data are when all brokers serve.
+        // This line is printed once all brokers are serving.
         let server = server.listens_on(address)?.says("data in ")?;
         Ok(Self { server, address, metrics, folder })
     }

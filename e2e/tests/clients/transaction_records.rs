@@ -1,4 +1,4 @@
-//! `kafka-dump-log` and the console consumer read what the coordinators of transactions have written.
+//! `kafka-dump-log` and the console consumer can read the transaction log.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,7 @@ use e2e::process;
 
 use crate::java::Java;
 
-/// They have coordinated a transaction of `open` over topic `t`.
+/// Expects a transaction with ID `open` on topic `t`.
 pub(crate) fn read(broker: SocketAddr, folder: &Path) -> Result<()> {
     let java = Java::from_environment()?;
     let logs = logs(&folder.join("data"))?;

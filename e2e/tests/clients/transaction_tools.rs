@@ -1,4 +1,4 @@
-//! Promise: `kafka-transactions` shows transactions, finds those that nobody ends, and ends them.
+//! `kafka-transactions` lists transactions, and finds and aborts hanging ones.
 
 use std::net::SocketAddr;
 use std::process::Command;
@@ -16,7 +16,7 @@ const DEADLINE: Duration = Duration::from_secs(60);
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/clients/open_transaction.py");
 const CLASS: &str = "TransactionsCommand";
 
-/// Runs the tools one after the other: each takes a second to start, and they share one cluster.
+/// Runs the tools sequentially on one cluster, since each takes a second to start.
 #[test]
 fn kafkas_tools_find_and_end_transactions() -> Result<()> {
     let cluster = ThreeBrokers::start()?;
@@ -32,13 +32,13 @@ fn kafkas_tools_find_and_end_transactions() -> Result<()> {
     all().with_context(|| cluster.server.log())
 }
 
-/// The first broker may be there before the others.
+/// The first broker may start before the others.
 fn three_are_there(tools: &Tools) -> Result<()> {
     let create = ["--create", "--topic", "first", "--replica-assignment", "0:1:2"];
     wait::until("three brokers", DEADLINE, || tools.run("TopicCommand", &create)).map(drop)
 }
 
-/// A client that goes away within a transaction; whether its coordinator knows of the partition.
+/// Abandons an open transaction. `known` is whether the coordinator knows the partition.
 fn leave_open(broker: SocketAddr, id: &str, known: bool) -> Result<()> {
     let python = std::env::var_os("KAFKA_PYTHON").context("KAFKA_PYTHON names no Python")?;
     let known = if known { "known" } else { "unknown" };
@@ -47,7 +47,7 @@ fn leave_open(broker: SocketAddr, id: &str, known: bool) -> Result<()> {
     process::run(&mut command, "").map(drop)
 }
 
-/// The first row of a table in which a column has this text; by the names of the columns.
+/// Returns the first table row whose `column` has `text`, keyed by column name.
 fn row(table: &str, column: &str, text: &str) -> Option<Vec<(String, String)>> {
     let mut lines = table.lines().map(|line| line.split_whitespace().map(str::to_owned));
     let names: Vec<String> = lines.next()?.collect();
@@ -61,7 +61,7 @@ fn cell<'a>(row: &'a [(String, String)], column: &str) -> Result<&'a str> {
     found.map(|(_, value)| &**value).with_context(|| format!("no {column} in {row:?}"))
 }
 
-/// Where the open transaction of a partition begins, as one of its replicas knows.
+/// Returns the start offset of a partition's open transaction on one replica.
 fn open_at(tools: &Tools, broker: &str) -> Result<Option<String>> {
     let of = ["describe-producers", "--topic", "t", "--partition", "0", "--broker-id", broker];
     let table = tools.run(CLASS, &of)?;
@@ -81,7 +81,8 @@ fn state(tools: &Tools, id: &str) -> Result<String> {
     cell(&row, "TransactionState").map(str::to_owned)
 }
 
-/// Its coordinator knows of it: nothing hangs, and whoever administers the cluster can end it before its time is up.
+/// A transaction known to its coordinator is not hanging, and an administrator can end it before
+/// its timeout.
 fn open(broker: SocketAddr, tools: &Tools) -> Result<()> {
     leave_open(broker, "open", true)?;
     let listed = tools.run(CLASS, &["list"])?;
@@ -110,7 +111,7 @@ fn verify_partitions(tools: &Tools, enabled: bool) -> Result<()> {
     tools.run("ConfigCommand", &of).map(drop)
 }
 
-/// Brokers do not take the first record of a transaction that its coordinator does not know of, unless they are told to.
+/// Unless configured otherwise, brokers reject transactional records unknown to the coordinator.
 fn hanging(broker: SocketAddr, tools: &Tools) -> Result<()> {
     ensure!(leave_open(broker, "refused", false).is_err(), "the record was taken");
     ensure!(hanging_transactions(tools)?.lines().count() == 1, "the record was taken");

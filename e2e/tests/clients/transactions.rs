@@ -1,4 +1,4 @@
-//! Promise: what a client writes in transactions is read once, and what it aborts is not read at all.
+//! Committed records are read once, and aborted records are never read.
 
 use std::net::SocketAddr;
 
@@ -48,7 +48,7 @@ fn copy(client: &Python, broker: SocketAddr) -> Result<()> {
     let read = client.consume(broker, &to, &reader, RECORDS)?;
     ensure_same(&written, &read)?;
 
-    // The group goes on after what was copied; whoever reads uncommitted records sees those that were aborted, too.
+    // The group resumes after the copied records. `read_uncommitted` also sees aborted ones.
     let more = client::records("more", 20);
     client.produce(broker, &from, "none", &more)?;
     client.copy(broker, (&from, &to), &group, more.len())?;

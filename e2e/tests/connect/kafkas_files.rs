@@ -14,7 +14,7 @@ use tempfile::TempDir;
 
 const MANUAL: &str = include_str!("../../../docs/guides/connect/standalone.md");
 
-/// A broker, and a folder with the manual's files.
+/// A broker and a directory with the documented files.
 struct Quickstart {
     _broker: Server,
     dir: TempDir,
@@ -30,7 +30,8 @@ impl Quickstart {
             let name = block.lines().next().and_then(|line| line.strip_prefix("# "));
             quickstart.append(name.context("a file's name")?, block)?;
         }
-        // The last value of a key counts. After a kill, a sink waits for the session of the one before it.
+        // The last value of a key wins. After a kill, a sink waits for its predecessor's session to
+        // expire.
         let own = format!(
             "bootstrap.servers={bootstrap}\nrest.port={}\noffset.flush.interval.ms=200\nconsumer.session.timeout.ms=6000\n",
             quickstart.rest.port()
@@ -50,7 +51,7 @@ impl Quickstart {
         Ok(file.write_all(text.as_bytes())?)
     }
 
-    /// The manual's command of this name; with `link`, through a link of that name.
+    /// Returns a documented command, optionally invoked through the symlink `link`.
     fn command(&self, name: &str, link: Option<&str>) -> Result<Command> {
         let line = blocks("sh").find(|line| line.contains(name)).context("a command")?;
         let words = line.split_whitespace();
@@ -68,7 +69,8 @@ impl Quickstart {
         Server::start(self.command(name, link)?, &self.path("worker.log"))?.listens_on(self.rest)
     }
 
-    /// Waits until the sink has written these lines and no others, and the source has committed them.
+    /// Waits until the sink has written these lines and no others, and the source has committed
+    /// them.
     fn until_copied(&self, lines: &str) -> Result<()> {
         wait::until("the lines", DEADLINE, || {
             let written = fs::read_to_string(self.path("test.sink.txt"))?;
@@ -85,7 +87,7 @@ fn blocks(language: &str) -> impl Iterator<Item = &'static str> {
 }
 
 #[test]
-fn a_standalone_worker_continues_its_file_of_offsets_after_a_kill() -> Result<()> {
+fn standalone_worker_resumes_from_offset_file_after_kill() -> Result<()> {
     let quickstart = Quickstart::start()?;
     quickstart.append("test.txt", "foo\nbar\n")?;
     let worker = quickstart.worker("connect-standalone", None)?;
@@ -103,7 +105,7 @@ fn a_standalone_worker_continues_its_file_of_offsets_after_a_kill() -> Result<()
 }
 
 #[test]
-fn a_mistake_in_a_connectors_file_is_named_with_its_line_before_anything_runs() -> Result<()> {
+fn reports_connector_file_error_with_line_before_starting() -> Result<()> {
     let quickstart = Quickstart::start()?;
     quickstart.append("connect-file-sink.properties", "tasks.max=none\n")?;
     let ended = process::run(&mut quickstart.command("connect-standalone", None)?, "");

@@ -1,4 +1,4 @@
-//! `examples/orders`: a table becomes a topic in Avro, and that a table in another database.
+//! `examples/orders`: copies a table to another database through an Avro topic.
 
 use std::fs;
 use std::net::SocketAddr;
@@ -13,10 +13,10 @@ use e2e::{process, wait};
 use serde_json::Value;
 use tempfile::TempDir;
 
-/// A copy of the example's files that names a database server of the test's own.
+/// A copy of the example that points to the test's database.
 struct Example {
     databases: Databases,
-    /// Where the manual's commands run.
+    /// The working directory for documented commands.
     root: TempDir,
 }
 
@@ -38,7 +38,7 @@ impl Example {
         Ok(fs::write(self.root.path().join(FOLDER).join("audit.yaml"), text)?)
     }
 
-    /// The Connector of a file as Connect's REST API takes it.
+    /// Converts a Connector manifest to a REST request body.
     fn connector(&self, file: &str, registry: SocketAddr) -> Result<Value> {
         let text = fs::read_to_string(self.root.path().join(FOLDER).join(file))?;
         let object: Value = serde_saphyr::from_str(&text)?;
@@ -109,7 +109,7 @@ fn every_row_arrives_while_each_process_is_killed_and_the_table_changes() -> Res
         platform.without(part, |_| insert())?;
     }
     example.databases.until_equal().with_context(|| platform.log(Part::Worker))?;
-    // The new schema cannot be registered for a while. That is no fault of the rows, so none may be given up for it.
+    // Schema registration fails temporarily, which must not cause rows to be skipped.
     platform.without(Part::Registry, |platform| {
         example.databases.change()?;
         insert()?;

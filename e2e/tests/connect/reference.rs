@@ -1,4 +1,4 @@
-//! Makes docs/reference/connectors.md from what the shipped binary says of its plugins.
+//! Generates docs/reference/connectors.md from the binary's plugin definitions.
 
 use std::net::SocketAddr;
 
@@ -8,7 +8,7 @@ use e2e::platform::get;
 use e2e::vltava::{self, Server};
 use serde_json::Value;
 
-/// With this variable the page is written, and not compared.
+/// Set this variable to write the page instead of comparing it.
 const WRITE: &str = "WRITE_REFERENCE";
 
 const HEAD: &str = "# Connectors and converters\n\n\
@@ -51,7 +51,7 @@ fn page(rest: SocketAddr) -> Result<String> {
     Ok(page)
 }
 
-/// The keys that all of the classes have, and then those of each.
+/// Renders the common keys, then those of each class.
 fn section(title: &str, classes: &[(&str, Vec<Value>)]) -> String {
     let is_common = |key: &&Value| classes.iter().all(|(_, keys)| keys.contains(key));
     let common = classes.iter().take(1).flat_map(|(_, keys)| keys).filter(is_common);

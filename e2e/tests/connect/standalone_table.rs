@@ -1,4 +1,4 @@
-//! Promise: `vltava connect-standalone worker.properties jdbc.properties` copies a table into a topic in Avro.
+//! `vltava connect-standalone worker.properties jdbc.properties` copies a table to an Avro topic.
 
 use std::fs;
 
@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 const TABLE: &str = "CREATE TABLE items (id serial PRIMARY KEY, name text NOT NULL);
     INSERT INTO items (name) VALUES ('tea'), ('jam');";
-/// In Avro: the id and the length of the name, both doubled, and the name.
+/// Avro rows: the zigzag-encoded ID and name length, then the name.
 const ROWS: [&str; 2] = ["0206746561", "04066a616d"];
 
 #[test]

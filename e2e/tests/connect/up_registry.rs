@@ -1,4 +1,4 @@
-//! Promise: the schema registry of `vltava up` runs on while its file is half saved or has a mistake.
+//! The schema registry of `vltava up` keeps running while its manifest is incomplete or invalid.
 
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -12,7 +12,7 @@ use tempfile::TempDir;
 const HEAD: &str = "apiVersion: vltava.dev/v1alpha1\nmetadata: {name: demo}\n";
 
 #[test]
-fn it_outlasts_an_empty_file_and_a_restart_while_its_object_has_a_mistake() -> Result<()> {
+fn registry_survives_empty_file_and_restart_with_invalid_manifest() -> Result<()> {
     let (dir, port) = (TempDir::new()?, free_ports(1)?);
     let write = |name: &str, text: &str| fs::write(dir.path().join(name), text);
     let cluster = |partitions: u32| {

@@ -1,5 +1,5 @@
-//! Three brokers and two Streams workers, each a process, get SIGKILL in turn while input comes: windowed counts and joins stay exact.
-//! It needs kcat, which reads only what is committed.
+//! Windowed counts and joins stay exact while three brokers and two Streams workers are killed in
+//! turn under load. Requires kcat to read committed records.
 
 use std::collections::BTreeSet;
 use std::fs;

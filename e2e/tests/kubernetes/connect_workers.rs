@@ -1,5 +1,5 @@
-//! Promise: the workers of a Connect share tasks and take over those of a pod that is gone, a Connector can have workers of its own,
-//! and the manual's YAML and commands work.
+//! Connect workers share tasks and take over from lost pods. Also covers dedicated workers and the
+//! documented YAML and commands.
 
 mod lost;
 
@@ -15,13 +15,13 @@ use crate::{LINES, operator};
 
 const MANUAL: &str = include_str!("../../../docs/guides/connect/kubernetes.md");
 const DEADLINE: Duration = Duration::from_secs(120);
-/// What the manual's sink writes for the one line, and the part of it that is in the Secret.
+/// The documented sink's output line, and the part that comes from the Secret.
 const WRITTEN: &str = "hunter2 one";
 const SECRET: &str = "hunter2";
 const WORKERS: [&str; 3] = ["demo-connect-0", "demo-connect-1", "demo-connect-2"];
 const CONNECTORS: [&str; 3] = ["in", "out", "copy"];
 
-/// Beside the manual's objects. With its sink there are three tasks, one for each worker.
+/// Extra objects. With the documented sink, there is one task for each of three workers.
 const OBJECTS: &str = "\
 apiVersion: vltava.dev/v1alpha1
 kind: Cluster
@@ -101,7 +101,7 @@ fn runs_a_connector_on_workers_of_its_own(namespace: &Namespace) -> Result<()> {
     let shared = r#"--patch={"spec":{"workers":null,"connectRef":{"name":"demo"}}}"#;
     let refusal = namespace.refused(&["patch", "connector/alone", "--type=merge", shared], "")?;
     ensure!(refusal.contains("workers cannot be added or removed"), "{refusal}");
-    // The same size in other words, so that neither the pod nor its volume changes.
+    // An equivalent quantity, so that neither the pod nor its volume changes.
     let same_size = r#"--patch={"spec":{"storage":{"size":"1024Mi"}}}"#;
     namespace.kubectl(&["patch", "connect/alone-workers", "--type=merge", same_size], "")?;
     wait::until("the operator to undo an edit of the Connect", DEADLINE, || {
@@ -147,7 +147,7 @@ fn shows_no_secret(namespace: &Namespace) -> Result<()> {
     Ok(())
 }
 
-/// Waits until all tasks run, on these pods and on each of them.
+/// Waits until all tasks run on exactly these pods.
 fn wait_for_tasks_on(namespace: &Namespace, pods: &[&str]) -> Result<()> {
     wait::until(&format!("tasks on {pods:?}"), DEADLINE, || {
         let mut found = BTreeSet::new();
@@ -162,7 +162,7 @@ fn wait_for_tasks_on(namespace: &Namespace, pods: &[&str]) -> Result<()> {
     })
 }
 
-/// How often the manual's sink has written the line, on the volumes of all pods that run and have its file.
+/// Counts the sink's output line across the volumes of all running pods.
 fn written(namespace: &Namespace) -> usize {
     let file = "/var/lib/vltava/files/out.txt";
     let cat =
@@ -184,7 +184,7 @@ fn block(language: &str, index: usize) -> Result<&'static str> {
     Ok(rest.split_once("```").context("the block has no end")?.0)
 }
 
-/// Runs commands of the manual; none has a blank between quotes.
+/// Runs documented commands. Quoted spaces are not supported.
 fn run<'a>(namespace: &Namespace, commands: impl IntoIterator<Item = &'a str>) -> Result<()> {
     for command in commands {
         let command = command.replace('\'', "");

@@ -1,4 +1,4 @@
-//! Promise: the examples with windows and joins run on Kubernetes unchanged, also when their worker is killed half-way.
+//! The windowing and join examples run unchanged on Kubernetes and survive a killed worker.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Promise: with the chart's `kustomizeconfig.yaml`, Kustomize renames what refers to an object together with it.
+//! With the chart's `kustomizeconfig.yaml`, Kustomize updates references to renamed objects.
 
 use std::collections::BTreeSet;
 
@@ -34,7 +34,7 @@ fn a_prefix_renames_references_too() -> Result<()> {
     ensure!(values(&yaml, "topic") == topics, "{yaml}");
     ensure!(values(&yaml, "topics") == BTreeSet::from(["dev-word-counts"]), "{yaml}");
     ensure!(values(&yaml, "to") == BTreeSet::from(["dev-word-counts"]), "{yaml}");
-    // Both are called `demo`; the source of the application, `lines`, is a name of its own.
+    // Both are named `demo`. The application's source name, `lines`, is not a reference.
     ensure!(!yaml.contains("name: demo"), "{yaml}");
     ensure!(values(&yaml, "from").contains("lines"), "{yaml}");
     Ok(())

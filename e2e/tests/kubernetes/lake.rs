@@ -1,4 +1,4 @@
-//! Promise: `examples/lake` runs on Kubernetes, and each order is in one file though the worker and the broker are killed.
+//! `examples/lake` writes each order once on Kubernetes, despite a killed worker and broker.
 
 use std::net::SocketAddr;
 

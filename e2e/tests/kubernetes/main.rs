@@ -1,5 +1,5 @@
-//! The operator and the examples on a real cluster: kubelets, pods, volumes. `cargo xtask test` makes the
-//! cluster, loads the image that `$VLTAVA_IMAGE` names, and runs these one after the other.
+//! Tests of the operator and examples on a real cluster. `cargo xtask test` creates the cluster,
+//! loads `$VLTAVA_IMAGE` and runs them sequentially.
 
 mod connect_workers;
 #[cfg(feature = "kubernetes-long")]

@@ -1,5 +1,5 @@
-//! Promise: 10,000 Topics become ready, another operator can take them over, and both stay within the chart's limit of memory. It prints
-//! what they cost.
+//! 10,000 Topics become ready and survive an operator failover within the chart's memory limit.
+//! Prints the resource usage.
 
 use std::time::{Duration, Instant};
 
@@ -11,15 +11,15 @@ use serde_json::{Value, json};
 use crate::operator;
 
 const TOPICS: usize = 10_000;
-/// Topics that one kubectl creates, one after the other.
+/// Topics per kubectl invocation.
 const SHARE: usize = 250;
-/// So many run at once.
+/// Number of concurrent kubectl processes.
 const KUBECTLS: usize = 4;
-/// Between two looks, which take CPU from what is measured.
+/// Poll interval. Polling takes CPU from the system under test.
 const PAUSE: Duration = Duration::from_secs(2);
 /// The kubelet measures every ten seconds or so.
 const UNTIL_MEASURED: Duration = Duration::from_secs(15);
-/// Counted every ten seconds: to list the Topics again and again would slow the API server down.
+/// Updated every ten seconds. Listing the Topics repeatedly would slow the API server.
 const READY: &str = r#"vltava_operator_objects{kind="Topic",state="ready"} "#;
 const COMPARED: &str = r#"vltava_operator_reconciles_total{kind="Topic",result="ready"} "#;
 const DEADLINE: Duration = Duration::from_secs(300);
@@ -68,7 +68,7 @@ fn create_all(namespace: &Namespace) -> Result<()> {
     Ok(())
 }
 
-/// The leader goes, and the next one lists all Topics and compares each with its topic.
+/// Removes the leader. Its successor lists and reconciles all Topics.
 fn take_over() -> Result<()> {
     let old = operator::leader()?;
     kubectl(["--namespace", operator::NAMESPACE, "delete", "pod", &old, "--wait=false"], "")?;
@@ -90,7 +90,7 @@ fn take_over() -> Result<()> {
     Ok(())
 }
 
-/// With `--save-config` each object has its copy in an annotation, as after `kubectl apply`, which takes three requests instead of one.
+/// `--save-config` adds the same annotation as `kubectl apply`, with one request instead of three.
 fn create(namespace: &Namespace, first: usize) -> Result<()> {
     let topic = |number: usize| {
         let spec = json!({"clusterRef": {"name": "demo"}, "config": {"retention.ms": "86400000"}});
@@ -103,7 +103,7 @@ fn create(namespace: &Namespace, first: usize) -> Result<()> {
     namespace.kubectl(&command, &list).map(drop)
 }
 
-/// Waits until a metric of an operator has counted all Topics. Gives how long that took, and the most memory that it had.
+/// Waits until a metric counts all Topics. Returns the elapsed time and peak memory.
 fn until_all(leader: &str, metric: &str) -> Result<(Duration, u64)> {
     let (begun, mut peak) = (Instant::now(), 0);
     wait::until(metric, DEADLINE, || {

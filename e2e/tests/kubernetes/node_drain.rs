@@ -1,8 +1,8 @@
-//! Promise: a node with a broker can be drained by `kubectl drain` under load; no record is lost, no write fails, and a
-//! broker that may not stop stays.
+//! `kubectl drain` under load loses no records, fails no writes, and does not evict a broker that
+//! is unsafe to stop.
 //!
-//! The volumes of this cluster are folders of a node: the broker waits, Pending, until its node is back. Where volumes can
-//! move, it starts elsewhere.
+//! Volumes here are node-local, so the broker stays Pending until its node returns. With movable
+//! volumes it would start elsewhere.
 
 use std::time::{Duration, Instant};
 
@@ -31,7 +31,7 @@ fn a_node_is_drained_under_load_and_comes_back() -> Result<()> {
         wait::until("the webhook to cover the cluster", DEADLINE, || covered(namespace))?;
         let (node, pod) = lonely_broker(namespace)?;
         let _uncordon = Uncordon(node.clone());
-        // So that neither the load nor the operators that answer are on it alone.
+        // Cordon first, so that the load and the operators do not depend on this node.
         kubectl(["cordon", &node], "")?;
         let started = Instant::now();
         let checker = Checker::start(namespace, NAME, None)?;
@@ -42,7 +42,7 @@ fn a_node_is_drained_under_load_and_comes_back() -> Result<()> {
         eprintln!("drained {node} of {pod} in {:.1} s:\n{said}", begun.elapsed().as_secs_f64());
         ensure!(said.contains(&format!("pod/{pod} evicted")), "{said}");
 
-        // Another one may not go now: partitions would be left with one replica in sync.
+        // A second eviction would leave partitions with one in-sync replica.
         let other = brokers(namespace)?.into_iter().find(|b| b.name != pod).context("alone")?;
         let refused = evict(namespace, &other.name, false)?;
         let refusal = refused.context("a second broker was let go")?;
@@ -64,7 +64,7 @@ fn a_node_is_drained_under_load_and_comes_back() -> Result<()> {
     })
 }
 
-/// Puts the node back whatever happens: other tests need it.
+/// Uncordons the node on drop, since other tests need it.
 pub(crate) struct Uncordon(pub(crate) String);
 
 impl Drop for Uncordon {
@@ -96,7 +96,7 @@ fn brokers(namespace: &Namespace) -> Result<Vec<Broker>> {
     Ok(text.lines().map(broker).collect())
 }
 
-/// A node with one broker of the three, and that broker's pod: the others must be able to go on.
+/// Returns a node with exactly one of the three brokers, and that broker's pod.
 fn lonely_broker(namespace: &Namespace) -> Result<(String, String)> {
     let brokers = brokers(namespace)?;
     let alone = |b: &&Broker| brokers.iter().filter(|other| other.node == b.node).count() == 1;
@@ -105,7 +105,7 @@ fn lonely_broker(namespace: &Namespace) -> Result<(String, String)> {
     Ok((found.node.clone(), found.name.clone()))
 }
 
-/// The API server asks the operator about this cluster's brokers, and gets answers.
+/// Checks that the eviction webhook covers this cluster's brokers and responds.
 fn covered(namespace: &Namespace) -> Result<()> {
     let configurations =
         kubectl(["get", "validatingwebhookconfigurations", "--output", "yaml"], "")?;
@@ -114,7 +114,7 @@ fn covered(namespace: &Namespace) -> Result<()> {
     Ok(())
 }
 
-/// A dry run is answered and moves nothing.
+/// Checks that a dry run gets a response and moves nothing.
 fn asked_only(namespace: &Namespace, pod: &str) -> Result<()> {
     let before = leaders(namespace, pod)?;
     let refused = wait::until("a dry run to be allowed", DEADLINE, || {
@@ -141,7 +141,7 @@ fn leaders(namespace: &Namespace, pod: &str) -> Result<Vec<String>> {
     Ok(text.lines().map(first_two).collect())
 }
 
-/// Asks for an eviction as `kubectl drain` does, once; gives the refusal, if it is one.
+/// Requests one eviction, as `kubectl drain` does. Returns the rejection, if any.
 fn evict(namespace: &Namespace, pod: &str, dry_run: bool) -> Result<Option<String>> {
     let options = if dry_run { ",\"deleteOptions\":{\"dryRun\":[\"All\"]}" } else { "" };
     let eviction = format!(

@@ -1,4 +1,4 @@
-//! The operator, installed by its chart as users do; once for all tests.
+//! Installs the operator's chart once for all tests.
 
 #[cfg(feature = "kubernetes-long")]
 pub(crate) mod fail_points;
@@ -16,11 +16,11 @@ pub(crate) const NAMESPACE: &str = "vltava-system";
 
 const DEADLINE: Duration = Duration::from_secs(150);
 
-/// README's command, which finds the image on the project's own kind cluster under the name that the chart gives it.
+/// The README's command, which finds the chart's default image in the project's kind cluster.
 const IN_README: &str =
     "helm install vltava charts/vltava --namespace vltava-system --create-namespace";
 
-/// As the README does it, and then with the image that is to be tested, which the cluster has under another name, too.
+/// Installs as in the README, then switches to the image under test.
 pub(crate) fn installed() -> Result<()> {
     static RESULT: OnceLock<Result<(), String>> = OnceLock::new();
     let result = RESULT.get_or_init(|| {
@@ -52,7 +52,7 @@ fn install(more: &[&str]) -> Result<()> {
     command.args(["--namespace", NAMESPACE, "--create-namespace", "--wait", "--timeout", "150s"]);
     command.args(["--set", &format!("image.repository={repository_of_image},image.tag={tag}")]);
     process::run(command.args(more), "")?;
-    // What was there before may still be on its way out.
+    // Previous pods may still be terminating.
     wait::until("only operators that stay", DEADLINE, || {
         let going = |pod: &Value| !pod["metadata"]["deletionTimestamp"].is_null();
         ensure!(!objects()?.iter().any(going), "one of before is still there");
@@ -78,13 +78,13 @@ pub(crate) fn pods() -> Result<Vec<Pod>> {
     Ok(pods)
 }
 
-/// Which operator leads.
+/// Returns the leading operator.
 pub(crate) fn leader() -> Result<String> {
     let field = "jsonpath={.spec.holderIdentity}";
     in_namespace(&["get", "lease", "vltava-operator", "--output", field])
 }
 
-/// Restarts the operator with its log at the finest level.
+/// Restarts the operator with trace logging.
 pub(crate) fn log_everything() -> Result<()> {
     install(&["--set", "log=trace"])
 }
@@ -94,7 +94,7 @@ pub(crate) fn log_as_usual() -> Result<()> {
     install(&[])
 }
 
-/// The image that the chart names when it is given none.
+/// Returns the chart's default image.
 pub(crate) fn default_image() -> Result<String> {
     let chart = std::fs::read_to_string(repository("charts/vltava/Chart.yaml"))?;
     let version = chart.lines().find_map(|line| line.strip_prefix("appVersion:"));

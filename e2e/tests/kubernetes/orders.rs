@@ -1,4 +1,4 @@
-//! Promise: `examples/orders` runs on Kubernetes, and every row arrives once though each of its processes is killed.
+//! `examples/orders` delivers every row once on Kubernetes while each process is killed.
 
 use std::net::SocketAddr;
 use std::process::Command;
@@ -75,14 +75,14 @@ fn run(namespace: &Namespace, command: &str) -> Result<String> {
     kubectl(namespace, &command_in_manual(command)?)
 }
 
-/// Runs `kubectl` in the repository's folder.
+/// Runs `kubectl` in the repository root.
 pub(crate) fn kubectl(namespace: &Namespace, arguments: &[&str]) -> Result<String> {
     let mut kubectl = Command::new("kubectl");
     kubectl.args(["--namespace", namespace.name()]).args(arguments);
     process::run(kubectl.current_dir(repository("")), "")
 }
 
-/// Sends SIGKILL to the process of a pod, does something at once, and waits until the kubelet has started the process again.
+/// Kills a pod's process, runs an action immediately, and waits for the kubelet to restart it.
 pub(crate) fn kill(
     namespace: &Namespace,
     component: &str,

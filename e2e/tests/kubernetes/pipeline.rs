@@ -1,5 +1,4 @@
-//! Promise: the example that runs on a laptop runs on Kubernetes unchanged, and applying it twice is
-//! applying it once.
+//! The local example runs unchanged on Kubernetes, and applying it is idempotent.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -37,7 +36,7 @@ fn the_word_count_example_counts_a_book_and_a_second_apply_restarts_nothing() ->
         for line in output.lines() {
             ensure!(line.ends_with(" unchanged"), "the second apply changed something: {line}");
         }
-        // What the operator would do, it would do at once; this gives it time to do it wrong.
+        // Give the operator time to make an unwanted change.
         std::thread::sleep(Duration::from_secs(5));
         let after = state(namespace)?;
         ensure!(before == after, "before: {before:?}\nafter: {after:?}");
@@ -60,7 +59,7 @@ fn runs_our_image(namespace: &Namespace) -> Result<()> {
     Ok(())
 }
 
-/// Everything that a restart or a change would change.
+/// Captures the state that a restart or update would change.
 fn state(namespace: &Namespace) -> Result<(Vec<Pod>, BTreeMap<String, String>)> {
     let mut pods = Vec::new();
     for component in COMPONENTS {

@@ -1,6 +1,6 @@
-//! Promise: a pod of the broker, of a Connect worker or of a Streams worker may go at any time, with or
-//! without warning, and nothing is lost. With a warning nothing is counted twice either, if the worker can reach the broker; without one, a Connect worker reads
-//! again what it had not committed.
+//! Deleting a broker, Connect or Streams pod loses no data. Graceful deletion also causes no
+//! duplicates if the worker can reach the broker. After a forced deletion, a Connect worker rereads
+//! uncommitted input.
 
 use std::time::Duration;
 
@@ -11,10 +11,10 @@ use e2e::{text, wait};
 
 use crate::{COUNTS, LINES, operator};
 
-/// One part of the text for each deletion: each part is still on its way when a pod goes.
+/// Input size per deletion, large enough to still be in flight.
 const PART_BYTES: usize = 1 << 19;
 const COUNT_DEADLINE: Duration = Duration::from_secs(240);
-/// SIGKILL at once, as when a node dies.
+/// Kills immediately, like a node failure.
 const WITHOUT_WARNING: &[&str] = &["--grace-period=0", "--force"];
 
 #[test]
@@ -22,15 +22,15 @@ fn deleting_the_pods_one_by_one_while_data_flows_leaves_the_counts_right() -> Re
     pods_go("pods-deleted", &[], |expected, _, found| text::difference(expected, found))
 }
 
-/// A Connect worker that is killed reads again what it had not committed, which is at most what was there when it went
-/// (`offset.flush.interval.ms`).
+/// A killed Connect worker rereads uncommitted input (`offset.flush.interval.ms`), at most what
+/// existed at the time.
 #[test]
 fn killing_the_pods_one_by_one_while_data_flows_loses_nothing() -> Result<()> {
     pods_go("pods-killed", WITHOUT_WARNING, text::outside)
 }
 
-/// What is wrong with the counts found, given those of the whole text and those of what was there when the Connect worker
-/// went.
+/// Checks actual counts against those of the whole text and of the input present when the Connect
+/// worker stopped.
 type Judge = fn(&Counts, &Counts, &Counts) -> Option<String>;
 
 fn pods_go(name: &str, how: &[&str], judge: Judge) -> Result<()> {
@@ -62,8 +62,8 @@ fn pods_go(name: &str, how: &[&str], judge: Judge) -> Result<()> {
     })
 }
 
-/// Sends a word through the whole pipeline, and returns the text. DNS may give the workers the old pod's address for longer than a
-/// Connect worker waits when it stops: it could not commit its offsets then.
+/// Sends a word through the pipeline and returns the text. Stale DNS could otherwise outlast a
+/// Connect worker's shutdown timeout and prevent its final commit.
 fn wait_until_reconnected(namespace: &Namespace) -> Result<String> {
     const WORD: &str = "reconnected";
     let text = format!(" {WORD}\n");

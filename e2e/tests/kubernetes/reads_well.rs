@@ -1,4 +1,4 @@
-//! Promise: `kubectl explain` and `kubectl get` tell a person what they need to know.
+//! Output of `kubectl explain` and `kubectl get`.
 
 use anyhow::{Context, Result, ensure};
 use e2e::kubectl::{Namespace, kubectl};
@@ -37,7 +37,7 @@ fn one_table_shows_all_objects_and_whether_they_are_ready() -> Result<()> {
              spec: {clusterRef: {name: nowhere}}\n",
         )?;
         let (reason, message) = namespace.wait_until_stalled("topic/orphan").or_else(|_| {
-            // Waiting for a cluster that may still come is as good an answer.
+            // Waiting for the missing cluster is also acceptable.
             let object = namespace.object("topic/orphan")?;
             let ready = e2e::kubectl::condition(&object, "Ready").context("no condition Ready")?;
             let text = |field: &str| ready[field].as_str().unwrap_or_default().to_owned();

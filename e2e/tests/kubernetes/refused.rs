@@ -1,5 +1,5 @@
-//! Promise: an object that cannot work is refused when it is applied, where the API server can know, and
-//! else says so by `Stalled=True`; the other objects go on.
+//! Invalid objects are rejected by the API server where possible, and otherwise report
+//! `Stalled=True`. Other objects are unaffected.
 
 use anyhow::{Context, Result, ensure};
 use e2e::kubectl::{Namespace, is_ready};
@@ -33,7 +33,7 @@ fn app(name: &str, from: &str, expression: &str) -> String {
 }
 
 #[test]
-fn an_unknown_field_and_a_wrong_type_are_refused_by_the_api_server() -> Result<()> {
+fn api_server_rejects_unknown_field_and_wrong_type() -> Result<()> {
     operator::installed()?;
     Namespace::run("refused-fields", |namespace| {
         let apply = ["apply", "-f", "-"];
@@ -56,7 +56,7 @@ fn an_unknown_field_and_a_wrong_type_are_refused_by_the_api_server() -> Result<(
 }
 
 #[test]
-fn what_only_the_operator_can_know_stalls_and_the_others_go_on() -> Result<()> {
+fn operator_stalls_only_the_invalid_object() -> Result<()> {
     operator::installed()?;
     Namespace::run("refused-later", |namespace| {
         namespace.apply(CLUSTER)?;
@@ -78,7 +78,7 @@ fn what_only_the_operator_can_know_stalls_and_the_others_go_on() -> Result<()> {
             Ok(())
         })?;
 
-        // Kafka cannot take partitions away: whoever notices first says so, and the topic stays as it was.
+        // Either the API server or the operator rejects the reduction, and the topic is unchanged.
         match namespace.refused(&["apply", "-f", "-"], &topic("partitions: 1")) {
             Ok(message) => ensure!(message.contains("partitions"), "{message}"),
             Err(_) => {

@@ -1,4 +1,4 @@
-//! Promise: a Cluster's REST proxy serves callers with their own logins and rights, and goes with its field.
+//! A Cluster's REST proxy uses each caller's credentials and is deleted with its field.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ const CLUSTER: &str = "clusters.vltava.dev/demo";
 const DEADLINE: Duration = Duration::from_secs(180);
 
 #[test]
-fn callers_have_their_own_rights_at_a_proxy_that_comes_and_goes() -> Result<()> {
+fn proxy_enforces_caller_permissions_and_follows_spec() -> Result<()> {
     operator::installed()?;
     Namespace::run("rest-proxy", |namespace| {
         let (_, rest) = MANUAL.split_once("```yaml\n").context("the manual has no object")?;
@@ -73,7 +73,7 @@ fn callers_have_their_own_rights(namespace: &Namespace, url: &str) -> Result<()>
     let seen = wait::until("the topics", DEADLINE, || ask(&[&as_alice(&topics)]))?;
     ensure!(serde_json::from_str::<Value>(&seen)? == json!(["orders"]), "{seen}");
 
-    // The consumer is found at the address of its own instance, whose name the certificate has.
+    // The consumer URL names a specific instance, which the certificate must cover.
     let made = ask(&["-X", "POST", "--data", "{}", &as_alice(&format!("{url}/consumers/shop"))])?;
     let made: Value = serde_json::from_str(&made)?;
     let consumer = made["base_uri"].as_str().context("the consumer has no address")?;

@@ -1,5 +1,5 @@
-//! What may befall a cluster under load. The short ones run always; with the feature `kubernetes-long`
-//! (`cargo xtask kubernetes --set long`) all of them do, and take their full time.
+//! Fault scenarios under load. Short ones always run. The `kubernetes-long` feature
+//! (`cargo xtask kubernetes --set long`) runs all of them at full length.
 
 mod api_server_away;
 #[cfg(feature = "kubernetes-long")]

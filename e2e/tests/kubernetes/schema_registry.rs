@@ -1,4 +1,4 @@
-//! Promise: every instance of a SchemaRegistry takes schemas, and they outlast all its pods.
+//! Every SchemaRegistry instance accepts schemas, which survive the deletion of all pods.
 
 use std::time::Duration;
 
@@ -30,7 +30,7 @@ fn schemas_outlast_the_pods_of_two_instances() -> Result<()> {
         let pods = namespace.pods("registry")?;
         ensure!(pods.len() == 2, "{pods:?}");
 
-        // One of the two does not lead, and forwards its request to the address that the other advertises.
+        // The follower forwards its request to the leader's advertised address.
         let mut registered = Vec::new();
         for (pod, schema) in pods.iter().zip(["string", "long"]) {
             let path = format!("8081/subjects/{schema}/versions");

@@ -1,5 +1,5 @@
-//! Promise: an open cluster becomes a protected one, gets listeners for clients outside, another image, another authority and other
-//! passwords, all under load and with a pipeline on it. Nothing is lost, no write fails, and no secret is shown.
+//! Secures an open cluster, adds external listeners, and replaces its image, CA and passwords, all
+//! under load with a running pipeline. No data is lost, no write fails and no secret leaks.
 
 mod credentials;
 mod outside;
@@ -69,7 +69,7 @@ fn an_open_cluster_is_protected_and_its_credentials_are_replaced_under_load() ->
         scan.note_secrets(namespace)?;
         scan.note_output(namespace)?;
 
-        // Every client connects anew, under the new authority.
+        // Every client reconnects with the new CA.
         by_certificate.wait_for_current_files()?;
         edit(namespace, "another image", json!({"image": operator::default_image()?}))?;
         finish(by_certificate, "secured: certificate")?;
@@ -107,7 +107,7 @@ fn edit(namespace: &Namespace, what: &str, spec: Value) -> Result<()> {
     Ok(())
 }
 
-/// The workers have followed all of it.
+/// Checks that the pipeline's workers still function.
 fn the_pipeline_counts(namespace: &Namespace) -> Result<()> {
     let lines = "to be or not to be\n";
     namespace.wait_until_ready()?;

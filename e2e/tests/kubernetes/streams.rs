@@ -1,4 +1,4 @@
-//! The life of a StreamsApp, as docs/guides/process/kubernetes.md describes it.
+//! The StreamsApp lifecycle from docs/guides/process/kubernetes.md.
 
 mod app;
 mod changes;

@@ -1,5 +1,5 @@
-//! Promise: a cluster of several brokers grows, shrinks, rolls and loses pods under load, and keeps every record that it
-//! acknowledged, once and in order; no write fails for good.
+//! Scaling, rolling updates and pod loss under load keep every acknowledged record once and in
+//! order. No write fails permanently.
 
 use anyhow::{Result, ensure};
 use e2e::kubectl::Pod;
@@ -55,7 +55,7 @@ fn a_cluster_grows_shrinks_rolls_and_loses_pods_under_load() -> Result<()> {
     })
 }
 
-/// The plan of an edit says all of this, and changes nothing.
+/// Checks that an edit's plan contains the expected text and changes nothing.
 fn foretells(
     scenario: &Scenario<'_>,
     (replicas, remove): (usize, &[i32]),
@@ -69,7 +69,7 @@ fn foretells(
         ensure!(told.contains(part), "no {part:?} in {told}");
     }
     let after = scenario.brokers.says()?;
-    // After a semicolon come remarks, such as that the brokers did not answer a question.
+    // Ignore remarks after a semicolon, such as a failed broker query.
     let [before, after] = [&before, &after].map(|(reason, text)| (reason, text.split(';').next()));
     ensure!(before == after, "it was {before:?} and is {after:?}");
     Ok(())

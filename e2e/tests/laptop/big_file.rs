@@ -1,4 +1,4 @@
-//! Promise: a book is counted as `tr`, `sort` and `uniq -c` count it.
+//! Word counts of a book match `tr`, `sort` and `uniq -c`.
 
 use std::time::Instant;
 

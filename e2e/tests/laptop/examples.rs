@@ -1,4 +1,4 @@
-//! Promise: every example runs as it is, and its embedded tests pass.
+//! Every example runs unmodified, and its embedded tests pass.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -21,13 +21,13 @@ fn wordcount_counts_its_text() -> Result<()> {
 }
 
 #[test]
-fn a_last_line_without_an_ending_counts_when_the_input_is_used_up() -> Result<()> {
+fn counts_unterminated_last_line_at_end_of_input() -> Result<()> {
     let project = Project::copy_of("wordcount")?;
     fs::write(project.path("lines.txt"), "first\nlast")?;
     let output = project.run_once()?;
     let counts = project.counts("counts.txt")?;
     ensure!(counts.get("last") == Some(&1) && counts.len() == 2, "{counts:?}\n{output}");
-    // Its ending is no line of its own.
+    // The late terminator must not count as a line.
     project.append("lines.txt", "\nlast\n")?;
     project.run_once()?;
     let counts = project.counts("counts.txt")?;
@@ -50,7 +50,7 @@ fn users_per_region_follows_moves() -> Result<()> {
         *expected.entry(region.clone()).or_default() += 1;
     }
     let mut found = project.counts("regions.txt")?;
-    // A region that all have left has a last line too: 0.
+    // An emptied region ends with a count of 0.
     found.retain(|_, count| *count > 0);
     let difference = text::difference(&expected, &found);
     ensure!(difference.is_none(), "{}\n{output}", difference.unwrap_or_default());
@@ -58,7 +58,7 @@ fn users_per_region_follows_moves() -> Result<()> {
 }
 
 #[test]
-fn windows_and_joins_give_the_results_of_a_plain_loop() -> Result<()> {
+fn windows_and_joins_match_reference() -> Result<()> {
     for example in event_time::EXAMPLES {
         let project = Project::copy_of(example.name)?;
         let expected = example.expected(&fs::read_to_string(project.path(event_time::INPUT))?)?;

@@ -1,12 +1,12 @@
-//! An example as a fresh clone has it, also in a folder in which somebody has run it.
+//! Copies examples without the output of earlier runs.
 
 use std::fs;
 use std::path::Path;
 
 use anyhow::Result;
 
-/// Copies a folder and those in it, without what is hidden or named in its `.gitignore`: results of an earlier run would
-/// pass for those of the test.
+/// Copies a directory recursively, skipping hidden and git-ignored files, which could be mistaken
+/// for test output.
 pub(crate) fn copy(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     let ignored = fs::read_to_string(from.join(".gitignore")).unwrap_or_default();
@@ -34,7 +34,7 @@ fn is_result(name: &str, ignored: &str) -> bool {
 }
 
 #[test]
-fn results_of_an_earlier_run_are_no_inputs() -> Result<()> {
+fn skips_output_of_earlier_runs() -> Result<()> {
     let (from, to) = (tempfile::tempdir()?, tempfile::tempdir()?);
     let inner = from.path().join("example");
     fs::create_dir(&inner)?;

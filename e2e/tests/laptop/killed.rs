@@ -1,4 +1,4 @@
-//! Promise: SIGKILL in the middle of the work loses nothing and counts nothing wrongly.
+//! SIGKILL during processing loses no data and corrupts no counts.
 
 use std::fs;
 use std::time::Duration;
@@ -12,8 +12,8 @@ const PART_BYTES: usize = 1 << 20;
 const ROUNDS: u64 = 3;
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// Writes what is in the topic `lines` to a file. Some lines are there twice: a source that is killed reads those again
-/// whose offsets it had not committed.
+/// Writes the topic `lines` to a file. It has duplicates, since a killed source rereads uncommitted
+/// lines.
 const SECOND_SINK: &str = "
 apiVersion: vltava.dev/v1alpha1
 kind: Connector
@@ -31,7 +31,7 @@ spec:
 ";
 
 #[test]
-fn killed_again_and_again_in_the_middle_the_counts_come_out_right() -> Result<()> {
+fn counts_are_correct_after_repeated_kills() -> Result<()> {
     let project = Project::copy_of("wordcount")?;
     fs::write(project.path("lines.txt"), "")?;
     fs::write(project.path("second-sink.yaml"), SECOND_SINK)?;

@@ -1,4 +1,4 @@
-//! `vltava up` as somebody at a desk runs it, judged by exit codes, files and what other tools count.
+//! Black-box tests of `vltava up`, based on exit codes, files and reference tools.
 
 mod big_file;
 mod examples;

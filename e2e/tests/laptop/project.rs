@@ -1,4 +1,4 @@
-//! A copy of an example in a folder of its own, with its own data and ports.
+//! An isolated copy of an example, with separate data and ports.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -21,7 +21,7 @@ pub(crate) struct Project {
 }
 
 impl Project {
-    /// A copy of the example, its input files with it.
+    /// Copies an example and its input files.
     pub(crate) fn copy_of(example: &str) -> Result<Self> {
         let dir = tempfile::tempdir()?;
         inputs::copy(&repository("examples").join(example), dir.path())?;
@@ -38,7 +38,7 @@ impl Project {
         Ok(())
     }
 
-    /// `vltava up -f FOLDER`, on any free ports, its data beside the files.
+    /// Builds a `vltava up` command with free ports and its data next to the files.
     fn up(&self) -> Result<Command> {
         let mut command = vltava::command(["up", "-f"])?;
         command.arg(self.dir.path()).arg("--data-dir").arg(self.path("data"));
@@ -46,7 +46,7 @@ impl Project {
         Ok(command)
     }
 
-    /// Runs the pipeline until its input is used up.
+    /// Runs the pipeline to the end of its input.
     pub(crate) fn run_once(&self) -> Result<String> {
         process::run(self.up()?.arg("--once"), "")
     }
@@ -56,7 +56,7 @@ impl Project {
         Server::start(self.up()?, &self.path("up.log"))
     }
 
-    /// The counts that a file ends with; none while it does not exist.
+    /// Returns a file's final counts, which are empty if it does not exist.
     pub(crate) fn counts(&self, file: &str) -> Result<Counts> {
         let path = self.path(file);
         if !path.exists() {

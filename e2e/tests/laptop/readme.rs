@@ -1,4 +1,4 @@
-//! Promise: what the README tells a newcomer to type works, to the letter.
+//! The README's commands work verbatim.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-//! The brokers' admin ports, and workers' REST API: a request of HTTP/1.1 a connection, which is all that it takes.
+//! Minimal HTTP/1.1 client for admin ports and REST APIs, with one request per connection.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -7,18 +7,16 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
 
-/// Longest wait for an answer.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// Longest wait for a controller that is active.
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(50);
 
-/// Asks the active controller, whichever of these it is; gives its answer.
+/// Returns the response of the active controller among `addresses`.
 pub(crate) fn ask_active(addresses: &[String], method: &str, path: &str) -> Result<Value> {
     let began = Instant::now();
     loop {
         for address in addresses {
-            // Who is not there, or not active, is no failure while another one may be.
+            // Skip nodes that are unreachable or not the active controller.
             if let Ok((200, body)) = request(address, method, path, "") {
                 return serde_json::from_str(&body).with_context(|| format!("{path}: {body}"));
             }
@@ -39,7 +37,7 @@ pub(crate) fn counter(address: &str, name: &str) -> Result<u64> {
     Ok(value.trim().parse()?)
 }
 
-/// Status and body.
+/// Sends a request and returns the status and body.
 pub(crate) fn request(
     address: &str,
     method: &str,
@@ -70,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_is_status_and_body() {
+    fn parses_status_and_body() {
         let text = "HTTP/1.1 503 Service Unavailable\r\ncontent-length: 2\r\n\r\n{}";
         assert_eq!(parse(text).unwrap(), (503, "{}".to_owned()));
         assert!(parse("HTTP/1.1 200").is_err());

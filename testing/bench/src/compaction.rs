@@ -1,7 +1,7 @@
-//! What it costs to compact a topic in which every key has been written twice.
+//! Cost of compacting a topic in which every key was written twice.
 //!
-//! The topic is filled while its policy is `delete`; then it becomes `compact`, and the brokers do nothing else. The work is done
-//! when the files hold each key once, apart from the active segment, and the broker rests.
+//! The topic is filled under the `delete` policy, then switched to `compact` with no other load.
+//! Compaction is complete when the closed segments hold each key once and the broker is idle.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -14,28 +14,28 @@ use crate::server::{Cluster, Plan};
 use crate::wire::Wire;
 
 const TOPIC: &str = "compacted";
-/// Bytes that a record takes in the file, about: 10,000 MB are 10 million keys, each twice.
+/// Approximate record size on disk: 10,000 MB hold 10 million keys twice.
 const RECORD_BYTES: u64 = 500;
-/// Of those, key and the record's own fields.
+/// Bytes of the key and record framing within that size.
 const OVERHEAD_BYTES: u64 = 20;
 /// Segments of the topic; the last one is not compacted.
 const SEGMENTS: u64 = 16;
-/// Kafka's smallest.
+/// Kafka's minimum.
 const MIN_SEGMENT_BYTES: u64 = 1 << 20;
-/// Part of the bytes by which the outcome may differ: batches end elsewhere.
+/// Divisor for the allowed size deviation, since batch boundaries vary.
 const TOLERANCE: u64 = 50;
 const TIMEOUT: Duration = Duration::from_secs(3600);
 const POLL: Duration = Duration::from_secs(1);
-/// CPU seconds in one second, below which a broker rests.
+/// CPU utilization below which a broker counts as idle.
 const AT_REST: f64 = 0.2;
 
-/// One broker that looks for work every second.
+/// Plans one broker whose log cleaner polls every second.
 pub(crate) fn plan() -> Plan {
     let settings = vec![("log.cleaner.backoff.ms", "1000".to_owned())];
     Plan { settings, ..Plan::single() }
 }
 
-/// Fills a topic with so many MB and has it compacted; lines go into `figures`.
+/// Fills and compacts a topic, adding the results to `figures`.
 pub(crate) fn measure(
     cluster: &Cluster,
     tools: &Tools,
@@ -89,7 +89,7 @@ fn log_bytes(folder: &Path) -> Result<(u64, u64)> {
     for entry in entries.with_context(|| format!("failed to list {}", folder.display()))? {
         let entry = entry?;
         if entry.path().extension().is_some_and(|suffix| suffix == "log") {
-            // One that is gone by now has been replaced.
+            // A missing segment was replaced by compaction.
             segments.push((entry.file_name(), entry.metadata().map_or(0, |file| file.len())));
         }
     }

@@ -15,9 +15,9 @@ use transport::{ClientSecurity, Stream};
 use crate::listeners::Access;
 use crate::wire::METADATA_VERSION;
 
-/// Longest wait for a connection and its first answer.
+/// Timeout for connecting and receiving the first response.
 const TIMEOUT: Duration = Duration::from_secs(20);
-/// Connections that are opened at once, where that is not what is measured.
+/// Connect concurrency during unmeasured setup.
 pub(crate) const AT_ONCE: usize = 8;
 
 #[derive(Debug, Clone)]
@@ -32,7 +32,7 @@ impl Crowd {
         Ok(Self { address: access.address.clone(), security })
     }
 
-    /// A new connection, and what the broker has answered on it about these topics.
+    /// Connects and fetches the metadata of `topics`.
     pub(crate) async fn connect(&self, topics: &[&str]) -> Result<(Stream, MetadataResponse)> {
         let connected = async {
             let socket = transport::socket::connect(self.address.as_str(), TIMEOUT).await?;
@@ -43,7 +43,7 @@ impl Crowd {
         timeout(TIMEOUT, connected).await.context("a new connection got no answer")?
     }
 
-    /// So many connections, which stay open.
+    /// Opens `count` connections.
     pub(crate) async fn open(&self, count: usize) -> Result<Vec<Stream>> {
         let mut tasks = JoinSet::new();
         for first in 0..AT_ONCE {
@@ -63,7 +63,8 @@ impl Crowd {
         Ok(all)
     }
 
-    /// Each client connects, asks and closes again and again: for so long, and at most `times`. Gives the number of answers.
+    /// Has each client repeatedly connect, send a request and disconnect, until the time is up or
+    /// `times` is reached. Returns the response count.
     pub(crate) async fn reconnect(
         &self,
         clients: usize,

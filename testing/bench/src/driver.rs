@@ -1,4 +1,5 @@
-//! Kafka's performance tools as the client of all subjects, and a program of our own for what they cannot do.
+//! Load generation with Kafka's performance tools, and a custom program for the remaining
+//! workloads.
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -9,7 +10,7 @@ use anyhow::{Context, Result, bail, ensure};
 use crate::rows::{Load, PARTITIONS, Row};
 use crate::server::Cluster;
 
-/// Produces transactions of so many records, and records with keys.
+/// Produces transactional and keyed records.
 const LOAD: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/drivers/Load.java");
 /// Produces the rows of a table.
 const ROWS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/drivers/Rows.java");
@@ -20,7 +21,7 @@ pub(crate) struct Tools {
     class_path: String,
 }
 
-/// What a row cost.
+/// Measurements of one row.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Cost {
     pub(crate) records: u64,
@@ -32,11 +33,11 @@ pub(crate) struct Cost {
     pub(crate) p99_ms: Option<f64>,
     /// Records a second, as the producer's tool prints it.
     pub(crate) rate: Option<f64>,
-    /// Whether the tool has sent or read all records: it ends without an error also when it has not.
+    /// Whether all records were sent or read. The tool exits successfully either way.
     pub(crate) is_complete: bool,
 }
 
-/// A run of one of the tools beside others.
+/// A tool running in the background.
 #[derive(Debug)]
 pub(crate) struct Running {
     class: &'static str,
@@ -44,7 +45,7 @@ pub(crate) struct Running {
 }
 
 impl Running {
-    /// Waits for its end and gives what it printed.
+    /// Waits for the tool to exit and returns its output.
     pub(crate) fn output(self) -> Result<String> {
         let output = self.child.wait_with_output().context("failed to wait for java")?;
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
@@ -92,7 +93,7 @@ impl Tools {
         self.start(class, arguments)?.output()
     }
 
-    /// A topic with a replica on each broker, unless it is there.
+    /// Creates a topic with a replica on each broker, if it does not exist.
     pub(crate) fn create_topic(
         &self,
         cluster: &Cluster,
@@ -134,7 +135,8 @@ impl Tools {
         self.start("org.apache.kafka.tools.ProducerPerformance", &[brokers, &arguments].concat())
     }
 
-    /// Starts our own producer: of `transactions` with `number` records each, or of `keys`, of which there are `number`.
+    /// Starts the custom producer. `number` is the transaction size in `transactions` mode and the
+    /// key count in `keys` mode.
     pub(crate) fn load(
         &self,
         what: &str,
@@ -152,7 +154,7 @@ pub(crate) fn words(text: &str) -> Vec<String> {
     text.split_whitespace().map(str::to_owned).collect()
 }
 
-/// The arguments that send a tool to the plain listeners.
+/// Returns the tool arguments for the plaintext listeners.
 fn plain(cluster: &Cluster) -> Vec<String> {
     words(&format!("--bootstrap-server {}", cluster.bootstrap))
 }
@@ -163,7 +165,8 @@ pub(crate) fn run(row: &Row, cluster: &Cluster, tools: &Tools) -> Result<Cost> {
     run_on(row, (row.topic, &plain(cluster)), cluster, tools)
 }
 
-/// The same on a topic that exists. `brokers` are the arguments that say how Kafka's tools connect; transactions are always plain.
+/// Runs a row on an existing topic. `brokers` holds the connection arguments; transactions always
+/// use plaintext.
 pub(crate) fn run_on(
     row: &Row,
     (topic, brokers): (&str, &[String]),
@@ -214,7 +217,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_are_those_of_the_summary() {
+    fn parses_figures_from_summary_line() {
         let output = "100 records sent, 20.0 records/sec (0.02 MB/sec), 1.1 ms avg latency, 9.0 ms max latency.\n\
                       500 records sent, 99.5 records/sec (0.10 MB/sec), 1.0 ms avg latency, 9.00 ms max latency, \
                       1 ms 50th, 3 ms 95th, 7 ms 99th, 9 ms 99.9th.\n";

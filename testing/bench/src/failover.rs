@@ -1,7 +1,7 @@
-//! How long 1,000 partitions are without a leader when theirs is killed.
+//! Failover time of 1,000 partitions after their leader is killed.
 //!
-//! Each survivor is asked by a connection of its own, again and again, to take a record (acks=all) in every partition that
-//! has not taken one since the kill.
+//! One connection per surviving broker retries a produce (acks=all) to each partition until it
+//! succeeds.
 
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -19,14 +19,13 @@ use crate::wire::Wire;
 const TOPIC: &str = "failover";
 /// Partitions that the victim leads.
 pub(crate) const PARTITIONS: i32 = 1_000;
-/// Settings of both subjects: how often a broker shows that it lives, and how long its silence is borne.
+/// Broker heartbeat interval and session timeout for both subjects.
 pub(crate) const HEARTBEAT_MS: u64 = 250;
 pub(crate) const SESSION_MS: u64 = 1_500;
-/// Partitions in one request: more wait for the slowest of them.
+/// Partitions per request. Kept small because a response waits for its slowest partition.
 const CHUNK: usize = 50;
-/// Between two rounds; small against what is measured.
+/// Delay between rounds, negligible relative to the failover time.
 const PAUSE: Duration = Duration::from_millis(10);
-/// Longest that is waited for.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// A version of DescribeQuorum that both serve.
 const DESCRIBE_QUORUM_VERSION: i16 = 2;
@@ -57,7 +56,7 @@ pub(crate) fn plan() -> Plan {
     plan
 }
 
-/// Kills the victim and measures until the survivors have taken a record in each of its partitions.
+/// Kills the victim and measures the time until each of its partitions accepts a record.
 pub(crate) fn measure(
     cluster: &mut Cluster,
     victim: Victim,
@@ -109,7 +108,7 @@ fn controller(cluster: &Cluster) -> Result<i32> {
     Ok(partition.context("no quorum in the answer")?.leader_id)
 }
 
-/// When each partition took its first record from one of these brokers, counted from `began`.
+/// Returns the time from `began` until each partition accepted a record.
 fn take_all(addresses: &[String], began: Instant) -> Result<Vec<Duration>> {
     let times = Mutex::new(vec![None; PARTITIONS as usize]);
     std::thread::scope(|scope| {

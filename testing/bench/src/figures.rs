@@ -1,4 +1,4 @@
-//! A table of named figures, one a run, of both subjects.
+//! A table of named measurements per run and subject.
 
 use std::fmt::Write;
 
@@ -7,11 +7,10 @@ use crate::stats::{ratios, spread};
 /// How many subjects there are: Vltava, Apache Kafka.
 pub(crate) const SUBJECTS: usize = 2;
 
-/// A table.
 #[derive(Debug, Default)]
 pub(crate) struct Figures {
     lines: Vec<Line>,
-    /// What a subject did not get through, and why.
+    /// Failed measurements and their errors.
     failures: Vec<String>,
 }
 
@@ -25,7 +24,8 @@ struct Line {
 }
 
 impl Figures {
-    /// Adds a run's figure to the line of this name. `factor`, `digits` and `unit` say how it is shown.
+    /// Adds a run's figure to the line of this name. `factor`, `digits` and `unit` say how it is
+    /// shown.
     pub(crate) fn add(
         &mut self,
         name: impl Into<String>,
@@ -45,7 +45,7 @@ impl Figures {
         self.lines[at].figures[subject].push(figure);
     }
 
-    /// Notes that a subject has no (further) figures of something, and why: a line of dashes says too little.
+    /// Records a failure so that the report can explain the missing results.
     pub(crate) fn failed(&mut self, what: &str, subject: &str, error: &anyhow::Error) {
         self.failures.push(format!("{subject} did not get through {what}: {error:#}."));
     }
@@ -54,12 +54,12 @@ impl Figures {
         self.lines.is_empty() && self.failures.is_empty()
     }
 
-    /// The table with a ratio Kafka : Vltava, for figures of which less is better.
+    /// Renders the table with a Kafka : Vltava ratio, for metrics where lower is better.
     pub(crate) fn table(&self, heading: &str) -> String {
         self.table_beside(heading, "Apache Kafka 4.3.1", "Kafka")
     }
 
-    /// The same with another second subject, by its full and its short name.
+    /// Renders the table against another baseline, given by full and short name.
     pub(crate) fn table_beside(&self, heading: &str, other: &str, short: &str) -> String {
         let mut text =
             format!("\n| {heading} | Vltava | {other} | {short} : Vltava |\n|---|---|---|---|\n");
@@ -107,7 +107,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_fails_is_named_and_the_others_figures_stay() {
+    fn reports_failed_subject_and_keeps_other_results() {
         let mut figures = Figures::default();
         figures.add("1 × 10 partitions: created", 1e3, 0, " ms", 0, 0.5);
         figures.failed("1 × 10 partitions", "Apache Kafka", &anyhow::anyhow!("no descriptors"));

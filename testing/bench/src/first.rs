@@ -1,5 +1,5 @@
-//! The first acknowledged record, over a socket of our own: a client that needs a second to start would hide what is
-//! measured.
+//! Time to the first acknowledged record. Uses a raw socket, since client startup would dominate
+//! the result.
 
 use std::time::Duration;
 
@@ -8,15 +8,14 @@ use anyhow::{Result, bail, ensure};
 use crate::server::Cluster;
 use crate::wire::Wire;
 
-/// How long a broker may take to answer for the first time.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
-/// Between two tries; small against what is measured.
+/// Negligible relative to the measured time.
 const RETRY_DELAY: Duration = Duration::from_millis(2);
-/// Refusals of one connection before it is made anew.
+/// Failed attempts before reconnecting.
 const TRIES: usize = 500;
 
-/// Seconds from the start of the processes until a record to a new topic is acknowledged with acks=all; returns once all
-/// of them have joined the cluster.
+/// Seconds from the start of the processes until a record to a new topic is acknowledged with
+/// acks=all; returns once all of them have joined the cluster.
 pub(crate) fn acknowledged(cluster: &mut Cluster) -> Result<f64> {
     let ids: Vec<i32> = cluster.servers.iter().map(|server| server.id).collect();
     let taken = until(cluster, |address| {
@@ -24,7 +23,7 @@ pub(crate) fn acknowledged(cluster: &mut Cluster) -> Result<f64> {
         wire.create("first", 1, &ids)?;
         takes(&mut wire, "first", 0)
     })?;
-    // Two of three suffice for that; what comes after it means all.
+    // Two of three brokers suffice for that, but later measurements need all of them.
     for server in &cluster.servers {
         while Wire::connect(&server.address).and_then(|mut wire| wire.brokers()).unwrap_or(0)
             < ids.len()
@@ -36,7 +35,7 @@ pub(crate) fn acknowledged(cluster: &mut Cluster) -> Result<f64> {
     Ok(taken)
 }
 
-/// Seconds from the start of the processes until this partition, which exists, takes a record from whoever leads it.
+/// Returns the seconds from process start until an existing partition accepts a record.
 pub(crate) fn acknowledged_again(cluster: &mut Cluster, topic: &str, index: i32) -> Result<f64> {
     until(cluster, |address| {
         let mut wire = Wire::connect(address)?;
@@ -59,15 +58,15 @@ fn until(cluster: &mut Cluster, attempt: impl Fn(&str) -> Result<bool>) -> Resul
     }
 }
 
-/// Writes one record; false while the broker cannot take it yet.
+/// Produces one record. Returns `false` if the broker is not ready for it.
 fn takes(wire: &mut Wire, topic: &str, index: i32) -> Result<bool> {
-    // A new topic may not have its leader yet: ask again on the same connection.
+    // A new topic may have no leader yet, so retry on the same connection.
     for _ in 0..TRIES {
         match wire.produce(topic, &[index])?.first() {
             Some((_, 0)) => return Ok(true),
             // leader not available, too few replicas in sync (before and after the append)
             Some((_, 5 | 19 | 20)) => std::thread::sleep(RETRY_DELAY),
-            // unknown here, or led by another
+            // unknown topic or partition, or not the leader
             Some((_, 3 | 6)) => return Ok(false),
             other => bail!("produce failed: {other:?}"),
         }

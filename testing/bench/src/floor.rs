@@ -1,4 +1,4 @@
-//! The floor as a subject: the process of `bin/floor`, which does the least that any broker must.
+//! The minimal broker in `bin/floor` as a benchmark subject.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -14,7 +14,7 @@ pub(crate) struct Floor {
 }
 
 impl Floor {
-    /// Its binary is built beside this one.
+    /// Locates the binary next to the current executable.
     pub(crate) fn new() -> Result<Self> {
         let binary = std::env::current_exe()?.with_file_name("floor");
         ensure!(binary.is_file(), "{} is missing: `cargo build -p bench`", binary.display());

@@ -1,6 +1,6 @@
-//! Apache Kafka as a subject: processes that are broker and controller in one, everything that a plan
-//! does not say as shipped. One broker has the 1 GiB of heap that its own start script gives it, each
-//! of several 512 MiB, so that three and their clients fit on a small machine.
+//! Apache Kafka as a subject, in combined broker and controller mode, with defaults unless the plan
+//! overrides them. A single broker gets the default 1 GiB heap. In a cluster each gets 512 MiB, so
+//! that three and their clients fit on a small machine.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -15,7 +15,7 @@ pub(crate) struct Kafka {
     class_path: String,
 }
 
-/// Any valid cluster id serves.
+/// An arbitrary valid cluster id.
 const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 
 impl Kafka {
@@ -37,7 +37,7 @@ impl Kafka {
         command
     }
 
-    /// As `connect-standalone.sh`, with the heap that it gives.
+    /// Returns the equivalent of `connect-standalone.sh`, with the same heap size.
     pub(crate) fn connect_standalone(&self) -> Command {
         self.server(["-Xmx2G", "-Xms256M"], "org.apache.kafka.connect.cli.ConnectStandalone")
     }
@@ -85,7 +85,7 @@ impl Subject for Kafka {
             command.stdout(log.try_clone()?).stderr(log);
             prepared.push((id, command, *port));
         }
-        // The format step is no part of a start.
+        // Exclude storage formatting from the startup time.
         let started = Instant::now();
         let servers: Result<Vec<_>> = prepared
             .into_iter()
@@ -95,7 +95,7 @@ impl Subject for Kafka {
     }
 }
 
-/// A broker's file, but for its folder.
+/// Returns a broker's properties, except for its log directory.
 fn properties(id: i32, (port, controller): (u16, u16), controllers: &[u16], plan: &Plan) -> String {
     let quorum = if let [only] = controllers {
         format!("controller.quorum.bootstrap.servers=127.0.0.1:{only}")

@@ -1,7 +1,7 @@
-//! Latency at half of what the brokers can take: of produce, and from end to end.
+//! Produce and end-to-end latency at half the saturation rate.
 //!
-//! First a producer as fast as it goes says what they can take. Then one at half of that rate runs in the background,
-//! and beside it Kafka's `EndToEndLatency` sends a record, waits until it has read it, and sends the next one.
+//! An unthrottled producer finds the saturation rate. A background producer then runs at half that
+//! rate while Kafka's `EndToEndLatency` times one record at a time.
 
 use std::time::Duration;
 
@@ -20,14 +20,14 @@ const SATURATION_RECORDS: u64 = 1_000_000;
 /// How long the half rate is held.
 const LOAD_SECONDS: u64 = 50;
 const MIN_LOAD_SECONDS: u64 = 15;
-/// Records that are timed from end to end. The tool has no warm-up: its first hundred or two are timed while its JVM compiles
-/// them, and must be well below one in a hundred.
+/// Records that are timed from end to end. The tool has no warm-up: its first hundred or two are
+/// timed while its JVM compiles them, and must be well below one in a hundred.
 const PROBES: u64 = 10_000;
 const MIN_PROBES: u64 = 500;
-/// Until the background producer is under way, and compiled.
+/// Time for the background producer to start and warm up.
 const HEAD_START: Duration = Duration::from_secs(6);
 
-/// Measures brokers that are warm; lines go into `figures`.
+/// Measures warmed-up brokers and adds the results to `figures`.
 pub(crate) fn measure(
     cluster: &Cluster,
     tools: &Tools,
@@ -63,7 +63,7 @@ pub(crate) fn measure(
     Ok(())
 }
 
-/// The figure of `50th = 2, 99th = 5`.
+/// Parses a percentile from output such as `50th = 2, 99th = 5`.
 fn after(output: &str, percentile: &str) -> Option<f64> {
     let line = output.lines().find(|line| line.starts_with("Percentiles"))?;
     let name = format!("{percentile} = ");

@@ -1,4 +1,4 @@
-//! Listeners with TLS beside a broker's plain one, and the keys of their clients.
+//! Additional TLS listeners and their client settings.
 
 use std::path::{Path, PathBuf};
 
@@ -8,15 +8,15 @@ use transport::Properties;
 
 use crate::server::{Listener, Plan, free_ports};
 
-/// All that brokers and clients may use.
+/// The only enabled TLS version.
 pub(crate) const VERSION: &str = "TLSv1.3";
 pub(crate) const CIPHER: &str = "TLS_AES_128_GCM_SHA256";
 pub(crate) const MECHANISM: &str = "SCRAM-SHA-512";
-/// Of every user.
+/// Password shared by all users.
 pub(crate) const PASSWORD: &str = "password-of-the-benchmark";
 const SCRAM_MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule";
 
-/// Where a client connects, and its keys.
+/// A client's address and settings.
 #[derive(Debug, Clone)]
 pub(crate) struct Access {
     pub(crate) address: String,
@@ -28,7 +28,7 @@ impl Access {
         Self { address: address.to_owned(), keys: Properties::new() }
     }
 
-    /// The arguments that send one of Kafka's tools here; the keys are written to `file`.
+    /// Writes the settings to `file` and returns the connection arguments for Kafka's tools.
     pub(crate) fn arguments(&self, file: &Path) -> Result<Vec<String>> {
         let lines = self.keys.iter().map(|(key, value)| format!("{key}={value}\n"));
         std::fs::write(file, lines.collect::<String>())?;
@@ -48,7 +48,7 @@ pub(crate) struct Listeners {
 }
 
 impl Listeners {
-    /// Chooses their ports, and writes an authority's and the broker's certificate (ECDSA P-256) into `folder`.
+    /// Chooses ports and writes the CA and broker certificates (ECDSA P-256) to `folder`.
     pub(crate) fn new(folder: &Path) -> Result<Self> {
         let mut authority = CertificateParams::default();
         authority.distinguished_name.push(DnType::CommonName, "authority");
@@ -65,7 +65,7 @@ impl Listeners {
         Ok(Self { tls, login, key_store, trust_store })
     }
 
-    /// One broker that has them, and these settings besides.
+    /// Plans one broker with these listeners and the settings in `more`.
     pub(crate) fn plan(&self, more: &[(&'static str, &str)]) -> Plan {
         let key_store = self.key_store.display().to_string();
         let module = format!("{SCRAM_MODULE} required;");

@@ -1,7 +1,7 @@
-//! The state of the machine's memory, on which the price of every written byte depends.
+//! Page cache state, which affects the cost of every write.
 //!
-//! The kernel keeps what is written in its page cache. Where memory has been in use before that costs a copy. A virtual machine may
-//! have to ask its host for each new page, which costs several times as much, until its memory is full: then pages are used again.
+//! Writing to a previously used page costs one copy. A virtual machine may have to fault in each
+//! new page from its host, at several times that cost, until memory is full and pages are reused.
 
 use std::fs::File;
 use std::io::Write;
@@ -24,7 +24,7 @@ pub(crate) fn write_cost(folder: &Path) -> Result<f64> {
     Ok(used * (1 << 30) as f64 / PROBE_BYTES as f64)
 }
 
-/// Writes a file as large as the memory that nobody uses, so that from here on the kernel must use pages again.
+/// Fills free memory with file pages so that the kernel must reuse pages from now on.
 pub(crate) fn fill_memory(folder: &Path) -> Result<()> {
     let memory = std::fs::read_to_string("/proc/meminfo")?;
     let free = memory.lines().find_map(|line| line.strip_prefix("MemFree:"));
@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_has_the_bytes_that_are_asked_for() {
+    fn writes_file_of_requested_size() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("file");
         write(&path, 3 * CHUNK_BYTES as u64).unwrap();

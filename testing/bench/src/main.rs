@@ -1,29 +1,28 @@
-//! Side-by-side figures: the same client, the same rows, the same machine, in turn A B A B.
+//! Comparative benchmarks with the same client, workloads and machine, interleaved A B A B.
 //!
-//! Both brokers are driven by Apache Kafka's own performance tools, so that neither is helped by a
-//! client written for it. What is compared is the work of the *broker process*: its CPU seconds, read
-//! from the kernel before and after each row. On a machine that the client shares, wall time says more
-//! about the client.
+//! Kafka's performance tools drive both brokers, so neither benefits from a tailored client. The
+//! metric is the CPU time of the *broker process*, read from the kernel before and after each row.
+//! On a shared machine, wall time mostly reflects the client.
 //!
-//! | file | what it holds |
+//! | file | contents |
 //! |---|---|
 //! | `options` | the command line |
-//! | `rows` | what is measured, with all settings |
-//! | `server` | broker processes under test, one or three: start, first answer, CPU, memory, stop |
+//! | `rows` | workloads and their settings |
+//! | `server` | lifecycle and resource usage of the brokers under test |
 //! | `kafka`, `vltava` | how each of the two is started |
-//! | `wire`, `first` | a small client of our own; the first acknowledged record |
+//! | `wire`, `first` | a minimal client; time to the first acknowledged record |
 //! | `driver` | Kafka's performance tools as the client |
-//! | `floor` | a server that does the least that any broker must (`bin/floor`) |
-//! | `machine` | what it costs to write at this moment |
+//! | `floor` | a minimal broker as a lower bound (`bin/floor`) |
+//! | `machine` | the current cost of page cache writes |
 //! | `compaction` | a topic in which every key was written twice |
-//! | `connect` | a Connect worker that copies files, and tables (`jdbc`); other connectors and the REST proxy (`connectors`, beside `bin/plain-loop`) |
-//! | `streams` | a Streams worker beside Kafka Streams |
+//! | `connect` | file, JDBC and other connectors, and the REST proxy |
+//! | `streams` | a Streams worker compared with Kafka Streams |
 //! | `latency`, `many`, `failover` | half of the saturation rate; 1,000 and 10,000 partitions; a killed leader |
 //! | `secure`, `connections` | what TLS, SCRAM and ACLs cost; idle connections, a storm, unfinished requests |
-//! | `listeners`, `crowd` | listeners with TLS and their clients' keys; many clients that make one request each |
-//! | `moves`, `admin` | what growing and shrinking copies, beside the least; the brokers' admin ports |
+//! | `listeners`, `crowd` | TLS listeners; many clients with one request each |
+//! | `moves`, `admin` | data moved by scaling; the brokers' admin ports |
 //! | `stats`, `figures` | medians, spreads, ratios pair by pair; tables of them |
-//! | `results` | what the rows have cost |
+//! | `results` | measurements per row |
 //! | `report`, `page` | the sections that a run writes; how they get into `docs/performance.md` |
 #![allow(clippy::print_stdout)] // a command line tool
 
@@ -74,10 +73,10 @@ use server::{Cluster, Plan, Subject};
 const MANY: [(usize, i32); 3] = [(1, 1_000), (1, 10_000), (3, 1_000)];
 /// Three brokers do three times the work for a record.
 const THREE_SHRINK: u64 = 2;
-/// A row of fewer records says nothing.
+/// Minimum for a meaningful measurement.
 const MIN_RECORDS: u64 = 1_000;
 
-/// A JVM that has not compiled its hot paths yet is not what anybody runs.
+/// A JVM is not representative until it has compiled its hot paths.
 const MIN_WARM_UP: u64 = 200_000;
 
 struct Bench {
@@ -85,7 +84,7 @@ struct Bench {
     work: tempfile::TempDir,
     tools: driver::Tools,
     report: Report,
-    /// Of the part `connectors`, where the other rows go on.
+    /// Failures in the `connectors` part, which do not stop its other rows.
     failed_rows: usize,
 }
 
@@ -127,7 +126,7 @@ fn main() -> Result<()> {
     }
     let mut bench = Bench { options, work, tools, report, failed_rows: 0 };
     for run in 0..bench.options.runs(Part::Single) {
-        // A B A B: the machine drifts, and two runs beside each other drift together.
+        // Interleave A B A B so that machine drift affects both subjects equally.
         for part in Part::value_variants() {
             for (number, subject) in subjects.iter().enumerate() {
                 let is_wanted = bench.options.part.is_empty() || bench.options.part.contains(part);
@@ -204,7 +203,7 @@ impl Bench {
                     let measured = self.on(subject, &plan, |bench, cluster| {
                         many::measure(cluster, partitions, (&mut bench.report.many, number))
                     });
-                    // A machine may have too few descriptors for one of them: that is a result as well.
+                    // Running out of file descriptors is reported as a result.
                     if let Err(error) = measured {
                         let what = format!("{nodes} × {partitions} partitions");
                         self.report.many.failed(&what, subject.name(), &error);
@@ -325,7 +324,7 @@ impl Bench {
         })
     }
 
-    /// Does something with fresh brokers.
+    /// Runs a measurement against new brokers.
     fn on(
         &mut self,
         subject: &dyn Subject,
@@ -351,7 +350,7 @@ impl Bench {
     }
 }
 
-/// The ends of what the brokers have printed: their folder is gone when somebody reads of the failure.
+/// Prints the tail of each broker's log before its directory is deleted.
 fn show_logs(folder: &Path) {
     for log in ["1", "2", "3", "4", "5"]
         .iter()

@@ -1,4 +1,4 @@
-//! What many partitions cost: to make, to keep without any load, to start with.
+//! Creation, idle and startup cost of many partitions.
 
 use std::time::{Duration, Instant};
 
@@ -9,19 +9,19 @@ use crate::first;
 use crate::server::Cluster;
 use crate::wire::Wire;
 
-/// Partitions of one topic: Kafka's controller refuses a request for 10,000 at once.
+/// Kafka's controller rejects a single request for 10,000 partitions.
 const PARTITIONS_PER_TOPIC: i32 = 2_000;
 /// Longest wait until all partitions have a leader.
 const TIMEOUT: Duration = Duration::from_secs(300);
 const POLL: Duration = Duration::from_millis(20);
-/// Until what the creation and the start have set off is over.
+/// Settling time after topic creation or startup.
 const SETTLE: Duration = Duration::from_secs(8);
 /// How long the idle brokers' CPU is counted.
 const IDLE: Duration = Duration::from_secs(10);
 
 const MIB: f64 = 1024.0 * 1024.0;
 
-/// Measures brokers that have no topics of their own yet.
+/// Measures brokers that have no user topics yet.
 pub(crate) fn measure(
     cluster: &mut Cluster,
     partitions: i32,
@@ -58,14 +58,14 @@ pub(crate) fn measure(
     Ok(())
 }
 
-/// The share of a core that brokers use which nobody asks anything.
+/// Returns the fraction of a core used by idle brokers.
 fn idle_cpu(cluster: &Cluster) -> Result<f64> {
     let (cpu, began) = (cluster.cpu_seconds()?, Instant::now());
     std::thread::sleep(IDLE);
     Ok((cluster.cpu_seconds()? - cpu) / began.elapsed().as_secs_f64())
 }
 
-/// Names of topics that have so many partitions together, with the partitions of each.
+/// Splits `partitions` across topics and returns their names and partition counts.
 fn topics(partitions: i32) -> Vec<(String, i32)> {
     let first = (0..partitions).step_by(PARTITIONS_PER_TOPIC as usize);
     first

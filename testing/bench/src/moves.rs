@@ -1,11 +1,12 @@
-//! What growing and shrinking a cluster copies, beside the least that it could.
+//! Data moved by scaling a cluster up and down, compared with the minimum.
 //!
-//! Three brokers hold a topic; two more join and get their share; then one old and one new broker are emptied. The brokers
-//! count what they have taken as replicas of moves. The other column is what Kafka's own `kafka-reassign-partitions
-//! --generate` proposes for the same brokers at the same moment: its replicas times the partitions' size. It is asked and
-//! not carried out.
+//! Three brokers hold a topic. Two more join and are rebalanced, then one old and one new broker
+//! are drained. The brokers count reassignment bytes received. The baseline is the proposal of
+//! `kafka-reassign-partitions --generate` for the same state (moved replicas times partition size),
+//! which is not executed.
 //!
-//! Of 3 replicas on three brokers every even placement copies the fewest; of 2 replicas a plan can copy more.
+//! With 3 replicas on three brokers, every balanced placement is minimal. With 2, a plan can copy
+//! more.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write as _;
@@ -25,11 +26,11 @@ use crate::wire::{Wire, one_batch};
 
 const TOPIC: &str = "moved";
 const PARTITIONS: i32 = 30;
-/// Replicas of each partition, one cluster after the other.
+/// Replication factors, each measured on a separate cluster.
 pub(crate) const REPLICAS: [usize; 2] = [3, 2];
-/// Brokers of the whole cluster; the first three are there from the beginning.
+/// Total broker count, including the initial three.
 const BROKERS: usize = 5;
-/// One that was there from the beginning, and one that came later.
+/// One initial broker and one added broker.
 const LEAVE: [i32; 2] = [2, 4];
 /// Bytes of a record; each is a batch.
 const RECORD_BYTES: usize = 64 << 10;
@@ -40,11 +41,11 @@ const TIMEOUT: Duration = Duration::from_secs(600);
 const POLL: Duration = Duration::from_millis(100);
 
 const MIB: f64 = 1024.0 * 1024.0;
-/// Which column is whose.
+/// Column indexes.
 const OURS: usize = 0;
 const KAFKAS: usize = 1;
 
-/// Measures in `folder` with a topic of so many replicas. `shrink` divides the bytes.
+/// Measures one replication factor in `folder`. `shrink` divides the data size.
 pub(crate) fn measure(
     vltava: &Vltava,
     tools: &Tools,
@@ -83,7 +84,7 @@ struct Moves<'a> {
 }
 
 impl Moves<'_> {
-    /// Posts to `path` until nothing is left to do, and compares what was copied with the least for these brokers.
+    /// Posts to `path` until no moves remain, and compares the bytes copied with the minimum.
     fn carry_out(&mut self, name: &str, path: &str, brokers: &[i32]) -> Result<()> {
         let before = self.placement()?;
         let minimum = before.fewest_copies(brokers);
@@ -100,7 +101,7 @@ impl Moves<'_> {
             std::thread::sleep(POLL);
         }
         let seconds = began.elapsed().as_secs_f64();
-        // The broker that is asked may hear of the end a moment later than the active controller.
+        // This broker's metadata may lag behind the active controller.
         loop {
             let after = self.placement()?;
             if after.is_even(brokers) {
@@ -135,13 +136,13 @@ impl Moves<'_> {
         Ok(placement)
     }
 
-    /// Bytes that all brokers have taken as replicas of moves up to now.
+    /// Returns the total reassignment bytes received by all brokers.
     fn taken(&self) -> Result<u64> {
         let admins = self.growing.admin_addresses();
         admins.iter().map(|address| admin::counter(address, "reassignment_bytes_in")).sum()
     }
 
-    /// What Kafka's tool would do.
+    /// Returns the placement proposed by Kafka's tool.
     fn proposal(&self, brokers: &[i32]) -> Result<Placement> {
         let mut file = tempfile::NamedTempFile::new()?;
         write!(file, "{{\"version\":1,\"topics\":[{{\"topic\":\"{TOPIC}\"}}]}}")?;
@@ -173,7 +174,7 @@ fn joined(cluster: &mut Cluster) -> Result<()> {
     }
 }
 
-/// Writes so many batches to each partition, acks=all; gives the bytes of a partition.
+/// Writes `batches` batches to each partition (acks=all) and returns the partition size in bytes.
 fn fill(cluster: &Cluster, batches: u64) -> Result<u64> {
     let batch = one_batch(&[b'x'; RECORD_BYTES])?;
     let mut led: BTreeMap<i32, Vec<i32>> = BTreeMap::new();

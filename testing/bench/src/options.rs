@@ -9,25 +9,27 @@ use crate::streams;
 /// Compares `vltava broker` with Apache Kafka, row by row.
 #[derive(Debug, Parser)]
 pub(crate) struct Options {
-    /// Folder with the jars of Apache Kafka (kafka_2.13 and kafka-tools with all they need).
+    /// Directory with Apache Kafka's jars (kafka_2.13, kafka-tools and their dependencies).
     #[arg(long)]
     pub(crate) kafka_lib: PathBuf,
-    /// Folder with the jars of Debezium's JDBC sink, for the part `jdbc`.
+    /// Directory with the jars of Debezium's JDBC sink, for the `jdbc` part.
     #[arg(long, required_unless_present = "part")]
     pub(crate) debezium_lib: Option<PathBuf>,
-    /// Folder with the jars of Debezium's PostgreSQL source and of MirrorMaker's connectors, for the part `connectors`.
+    /// Directory with the jars of Debezium's PostgreSQL source and MirrorMaker, for the
+    /// `connectors` part.
     #[arg(long, required_unless_present = "part")]
     pub(crate) connectors_lib: Option<PathBuf>,
     /// The `vltava` binary, built with `--release`.
     #[arg(long)]
     pub(crate) vltava: PathBuf,
-    /// Counted runs of each row and subject; 3 when absent, and 1 of the parts `connectors` and `streams`.
+    /// Measured runs per row and subject. Defaults to 3, or 1 for `connectors` and `streams`.
     #[arg(long)]
     pub(crate) runs: Option<usize>,
-    /// Only these parts; all when absent.
+    /// Parts to run. Defaults to all.
     #[arg(long, value_delimiter = ',')]
     pub(crate) part: Vec<Part>,
-    /// Only rows whose name contains this; of the part `streams`, any of several separated by commas.
+    /// Runs only rows whose name contains this text. The `streams` part accepts a comma-separated
+    /// list.
     #[arg(long)]
     pub(crate) row: Option<String>,
     /// Divides the number of records of every row (for trying the harness itself).
@@ -36,10 +38,10 @@ pub(crate) struct Options {
     /// MB of records that are compacted; 10000 are 10 million keys.
     #[arg(long, default_value_t = 200)]
     pub(crate) compact_mb: u64,
-    /// Fills the memory with pages of a file first, as on a machine that has run for long.
+    /// Fills the page cache first, as on a long-running machine.
     #[arg(long)]
     pub(crate) full_memory: bool,
-    /// The page in which the measured sections are replaced; standard output when absent.
+    /// Markdown file to update with the results. Defaults to standard output.
     #[arg(long)]
     pub(crate) out: Option<PathBuf>,
     /// A sentence about the image size, measured elsewhere, to be quoted in the report.
@@ -54,7 +56,7 @@ impl Options {
         self.runs.unwrap_or(if matches!(part, Part::Connectors | Part::Streams) { 1 } else { 3 })
     }
 
-    /// Those that say how much is measured, as they are given to `cargo xtask bench`.
+    /// Formats the workload size options as arguments of `cargo xtask bench`.
     pub(crate) fn as_typed(&self, part: Part) -> String {
         let shrink = (self.shrink > 1).then(|| format!("--shrink {}", self.shrink));
         let row = self.row.as_ref().map(|row| format!("--row '{row}'"));
@@ -79,11 +81,11 @@ pub(crate) enum Part {
     Many,
     /// A killed leader of 1,000 partitions.
     Failover,
-    /// What TLS, SCRAM and ACLs cost.
+    /// Overhead of TLS, SCRAM and ACLs.
     Secure,
     /// Idle connections, a storm of new ones, and unfinished requests.
     Connections,
-    /// Bytes that growing and shrinking copies.
+    /// Bytes moved by scaling up and down.
     Move,
     /// A Connect worker that copies a file into a topic, and back.
     Connect,
@@ -91,6 +93,6 @@ pub(crate) enum Part {
     Jdbc,
     /// Change data capture, the OpenSearch and S3 sinks, the replicator and the REST proxy.
     Connectors,
-    /// A Streams worker beside Kafka Streams.
+    /// A Streams worker compared with Kafka Streams.
     Streams,
 }

@@ -1,8 +1,9 @@
-//! `docs/performance.md`: a run replaces the sections that it has measured, and leaves the others and the remarks as they are.
+//! `docs/performance.md`: a run replaces the sections that it has measured, and leaves the others
+//! and the remarks as they are.
 
 const HEADING: &str = "\n## ";
 
-/// A heading of the second level, and all up to the next one.
+/// A second-level heading and its content.
 #[derive(Debug)]
 pub(crate) struct Section {
     heading: String,
@@ -14,13 +15,13 @@ impl Section {
         Self { heading: heading.to_owned(), body }
     }
 
-    /// Without the mark of its heading.
+    /// Returns the text without the heading marker.
     fn text(&self) -> String {
         format!("{}\n\n{}\n", self.heading, self.body.trim())
     }
 }
 
-/// The page with these sections: each in the place of the one with its heading, or else at the end.
+/// Replaces the sections of `page` that have matching headings and appends the rest.
 pub(crate) fn with_sections(page: &str, sections: &[Section]) -> String {
     let mut parts: Vec<String> = page.split(HEADING).map(str::to_owned).collect();
     for section in sections {
@@ -38,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_not_measured_stays() {
+    fn keeps_unmeasured_sections() {
         let page = "# Title\n\n## One\n\nold\n\n## One more\n\nremark\n";
         let new = [Section::new("Two", "2".into()), Section::new("One", "1\n".into())];
         let expected = "# Title\n\n## One\n\n1\n\n## One more\n\nremark\n\n## Two\n\n2\n";

@@ -10,7 +10,7 @@ use crate::rows::PARTITIONS;
 /// Everything that was measured.
 #[derive(Debug)]
 pub(crate) struct Report {
-    /// The options of the command that say how much was measured.
+    /// Command-line options that set the workload size.
     pub(crate) options: String,
     pub(crate) full_memory: bool,
     pub(crate) image_size: Option<String>,

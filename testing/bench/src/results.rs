@@ -1,4 +1,4 @@
-//! What the rows have cost, and the table of it.
+//! Per-row measurements and their table.
 
 use std::fmt::Write;
 
@@ -7,7 +7,7 @@ use crate::figures::{Figures, SUBJECTS, figure};
 use crate::rows::{Load, Row};
 use crate::stats::ratios;
 
-/// The rows of one size of cluster: `[row][subject]` → one figure a run.
+/// Results for one cluster size: `[row][subject]` → one value per run.
 #[derive(Debug)]
 pub(crate) struct Results {
     rows: Vec<Row>,
@@ -16,7 +16,7 @@ pub(crate) struct Results {
     memory: Figures,
 }
 
-/// The number of the floor among the subjects.
+/// Subject index of the floor.
 pub(crate) const FLOOR: usize = SUBJECTS;
 const MIB: f64 = 1024.0 * 1024.0;
 
@@ -30,7 +30,7 @@ impl Results {
         &self.rows
     }
 
-    /// Notes what writing 1 GiB into a new file costs before the subject starts.
+    /// Records the cost of writing 1 GiB to a new file before the subject starts.
     pub(crate) fn machine(&mut self, subject: usize, cpu_seconds: f64) {
         let name = "before it, CPU of writing 1 GiB into a new file";
         self.memory.add(name, 1.0, 2, " s", subject, cpu_seconds);
@@ -50,7 +50,7 @@ impl Results {
         self.memory.add("RSS after all rows", 1.0 / MIB, 1, " MiB", subject, rss_bytes as f64);
     }
 
-    /// The rows, and below them start and memory under this heading; nothing when they were not measured.
+    /// Renders the rows, then startup and memory under `heading`. Returns `None` if not measured.
     pub(crate) fn tables(&self, heading: &str) -> Option<String> {
         Some(self.table() + &self.memory.table(heading)).filter(|_| !self.memory.is_empty())
     }

@@ -1,14 +1,15 @@
-//! What is measured.
+//! Benchmark workloads.
 
-/// What the client does in a row.
+/// The client workload of a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Load {
-    /// `ProducerPerformance` with these producer settings, at most `throughput` records a second
-    /// (−1: as fast as it goes).
+    /// `ProducerPerformance` with these settings, limited to `throughput` records per second (−1
+    /// for unlimited).
     Produce { settings: &'static [&'static str], throughput: i64 },
-    /// Our own program writes transactions of so many records, one after the other.
+    /// Sequential transactions of `records_each` records, from the custom producer.
     Transactions { records_each: u64 },
-    /// `ConsumerPerformance` reads back what the produce row of this name wrote, with this `isolation.level`.
+    /// `ConsumerPerformance` reads back what the produce row of this name wrote, with this
+    /// `isolation.level`.
     Consume { written_by: &'static str, isolation: &'static str },
 }
 
@@ -25,7 +26,7 @@ pub(crate) struct Row {
 }
 
 impl Row {
-    /// Whether the floor can do it: it knows no transactions.
+    /// Returns whether the floor, which lacks transactions, supports this row.
     pub(crate) fn has_floor(&self) -> bool {
         match self.load {
             Load::Produce { .. } => true,
@@ -57,7 +58,7 @@ pub(crate) fn warm_up() -> Vec<Row> {
     ]
 }
 
-/// The rows whose name contains `text`, and those that write what these read.
+/// Returns the rows whose name contains `text`, and the rows that produce their input.
 pub(crate) fn matching(text: &str) -> Vec<Row> {
     let (all, matches) = (all(), |row: &Row| row.name.contains(text));
     let is_read = |row: &Row| all.iter().any(|other| other.topic == row.topic && matches(other));
@@ -87,7 +88,7 @@ fn all() -> Vec<Row> {
             &["acks=all", "batch.size=65536", "linger.ms=5"],
             -1,
         ),
-        // At once, while the records are in the page cache.
+        // Consume immediately, while the records are in the page cache.
         Row {
             name: "consume 1 KiB",
             topic: "kib-64k",
@@ -107,7 +108,7 @@ fn all() -> Vec<Row> {
             &["acks=all", "batch.size=16384", "linger.ms=0"],
             -1,
         ),
-        // Nothing that costs a record may be done at all.
+        // Exposes any per-record cost.
         produce(
             "100 B, batch 64 KiB",
             "small",

@@ -216,7 +216,8 @@ impl Cluster {
 
     /// Asks the processes to end, and kills those that do not.
     pub(crate) fn stop(&mut self) -> Result<()> {
-        // The last two have nobody to give leaderships to: asking one after the other would only wait for that.
+        // The last two have nobody to give leaderships to: asking one after the other would only
+        // wait for that.
         self.servers.iter_mut().try_for_each(Server::ask_to_end)?;
         self.servers.iter_mut().try_for_each(Server::wait_for_end)
     }

@@ -21,7 +21,8 @@ pub(crate) struct Growing<'a> {
 }
 
 impl<'a> Growing<'a> {
-    /// Room for so many brokers with their data in `folder`; those of the plan are there from the beginning, and vote.
+    /// Room for so many brokers with their data in `folder`; those of the plan are there from the
+    /// beginning, and vote.
     pub(crate) fn new(
         vltava: &'a Vltava,
         folder: &'a Path,

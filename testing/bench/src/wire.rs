@@ -1,4 +1,5 @@
-//! A client of a few requests over a socket of our own, for what has to be measured without a client's own delays.
+//! A client of a few requests over a socket of our own, for what has to be measured without a
+//! client's own delays.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -57,7 +58,8 @@ impl Wire {
         Ok(frame::decode_response::<R>(Bytes::from(body), version)?.1)
     }
 
-    /// Asks for a topic whose partitions all have these replicas, the first one as leader; gives the error code.
+    /// Asks for a topic whose partitions all have these replicas, the first one as leader; gives
+    /// the error code.
     pub(crate) fn create(&mut self, topic: &str, partitions: i32, replicas: &[i32]) -> Result<i16> {
         let broker_ids = replicas.to_vec();
         let assign = |partition_index| CreatableReplicaAssignment {

@@ -90,7 +90,8 @@ impl Certified {
         ])
     }
 
-    /// Writes `keystore.pem` and `truststore.pem` into a folder, over those that are there, and names them.
+    /// Writes `keystore.pem` and `truststore.pem` into a folder, over those that are there, and
+    /// names them.
     pub fn files(&self, folder: &Path) -> Properties {
         std::fs::create_dir_all(folder).expect("a folder");
         let write = |name: &str, text: &str| {

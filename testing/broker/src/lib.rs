@@ -1,6 +1,7 @@
 //! A real broker in a test's own process, for the tests of crates that are its clients.
 //!
-//! It must not know those crates. It is a dev-dependency only, and panics where a test cannot go on.
+//! It must not know those crates. It is a dev-dependency only, and panics where a test cannot go
+//! on.
 
 pub mod certificates;
 pub mod protected;

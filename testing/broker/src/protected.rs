@@ -5,8 +5,8 @@ use crate::certificates::{Authority, Properties, with};
 
 const RULE: (&str, &str) = ("ssl.principal.mapping.rules", "RULE:^CN=(.*)$/$1/");
 
-/// Its first listener wants a certificate, and `LOGIN` has SASL. `broker`, `admin` and `worker` are its super users, and `pat` has the
-/// PLAIN password `p"a:t`.
+/// Its first listener wants a certificate, and `LOGIN` has SASL. `broker`, `admin` and `worker` are
+/// its super users, and `pat` has the PLAIN password `p"a:t`.
 #[derive(Debug)]
 pub struct ProtectedBroker {
     /// The broker.

@@ -51,14 +51,15 @@ impl Content {
         }
     }
 
-    /// As Linux has it: what could not be written counts as written from then on. The program goes on reading it, the next sync has
-    /// nothing to do and succeeds.
+    /// As Linux has it: what could not be written counts as written from then on. The program goes
+    /// on reading it, the next sync has nothing to do and succeeds.
     pub(super) fn fail_to_sync(&mut self) {
         self.pending.retain(|change| matches!(change, Change::Truncate(_)));
         self.unwritten = true;
     }
 
-    /// The program ends. Memory lets go of what could not be written, so that the next one reads what is on the disk.
+    /// The program ends. Memory lets go of what could not be written, so that the next one reads
+    /// what is on the disk.
     pub(super) fn kill(&mut self) {
         if std::mem::take(&mut self.unwritten) {
             self.current.clone_from(&self.durable);
@@ -68,7 +69,8 @@ impl Content {
         }
     }
 
-    /// Each pending change survives, or is lost, or (a write) some of its sectors survive: the first ones, or any.
+    /// Each pending change survives, or is lost, or (a write) some of its sectors survive: the
+    /// first ones, or any.
     pub(super) fn crash(&mut self, random: &mut fastrand::Rng) {
         let mut survived = std::mem::take(&mut self.durable);
         for change in self.pending.drain(..) {

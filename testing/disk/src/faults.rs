@@ -26,7 +26,8 @@ impl SimDisk {
         self.state.lock().folder_sync_fails_after = None;
     }
 
-    /// From now on what is in this folder cannot be read (EIO), whatever process tries, or all can be again.
+    /// From now on what is in this folder cannot be read (EIO), whatever process tries, or all can
+    /// be again.
     pub fn fail_reads_in(&self, folder: Option<PathBuf>) {
         self.state.lock().unreadable = folder;
     }
@@ -51,7 +52,8 @@ impl SimDisk {
         self.state.lock().stop = Some((calls, Stop::Process));
     }
 
-    /// Takes back [`SimDisk::stop_after_calls`] and [`SimDisk::kill_after_calls`]: calls work again.
+    /// Takes back [`SimDisk::stop_after_calls`] and [`SimDisk::kill_after_calls`]: calls work
+    /// again.
     pub fn cancel_stop(&self) {
         self.state.lock().stop = None;
     }
@@ -72,7 +74,8 @@ impl SimDisk {
         self.state.lock().stop.is_some_and(|(_, stop)| stop == Stop::Machine)
     }
 
-    /// Another thread does this between two calls of the one that works now: before it next gives a file another name.
+    /// Another thread does this between two calls of the one that works now: before it next gives a
+    /// file another name.
     pub fn before_rename(&self, work: impl FnOnce() + Send + 'static) {
         self.state.lock().meanwhile = Some(Meanwhile(Box::new(work)));
     }
@@ -87,7 +90,8 @@ impl SimDisk {
         self.state.lock().cold_percent = percent;
     }
 
-    /// Whether it is full soon, or refuses reads, syncs or writes, or has refused a read or a sync since the start or the last crash.
+    /// Whether it is full soon, or refuses reads, syncs or writes, or has refused a read or a sync
+    /// since the start or the last crash.
     pub fn is_faulty(&self) -> bool {
         let state = self.state.lock();
         state.has_failed

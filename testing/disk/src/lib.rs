@@ -1,8 +1,9 @@
 //! [`SimDisk`]: files in memory with what a real disk may do to them.
 //!
-//! Until a file is synced its writes are pending: a crash keeps any of them, drops others, and keeps single sectors of some.
-//! Until a folder is synced its changed names are pending, in order: a crash keeps a prefix of them (a journal). A sync of one folder
-//! promises nothing of the files and folders that were made in another.
+//! Until a file is synced its writes are pending: a crash keeps any of them, drops others, and
+//! keeps single sectors of some. Until a folder is synced its changed names are pending, in order:
+//! a crash keeps a prefix of them (a journal). A sync of one folder promises nothing of the files
+//! and folders that were made in another.
 
 mod content;
 mod faults;
@@ -36,7 +37,8 @@ impl SimDisk {
         Self { state: Arc::new(Mutex::new(State::new(seed))) }
     }
 
-    /// Makes a folder that no crash takes, as the broker does with its data folder (`Identity::establish`).
+    /// Makes a folder that no crash takes, as the broker does with its data folder
+    /// (`Identity::establish`).
     ///
     /// # Errors
     /// A call on the disk fails.
@@ -67,7 +69,8 @@ impl SimDisk {
         seen
     }
 
-    /// A disk of its own with what would be on this one after a power failure. Its files are copies: [`Disk::identity`] says so.
+    /// A disk of its own with what would be on this one after a power failure. Its files are
+    /// copies: [`Disk::identity`] says so.
     pub fn copy(&self, seed: u64) -> SimDisk {
         let state = self.state.lock();
         let copy = SimDisk::new(seed);

@@ -134,8 +134,8 @@ impl Names {
         })
     }
 
-    /// What changed in `dir` is durable. Of other folders that is promised only of what had to be done before a name was removed or
-    /// given: what was made there since may still be lost.
+    /// What changed in `dir` is durable. Of other folders that is promised only of what had to be
+    /// done before a name was removed or given: what was made there since may still be lost.
     pub(super) fn sync(&mut self, dir: &Path) {
         let last = self.pending.iter().rposition(|change| change.folder() == Some(dir));
         let Some(last) = last else { return };
@@ -148,7 +148,8 @@ impl Names {
         }
     }
 
-    /// A prefix of the pending changes survives. What was made in a folder that is lost is lost as well.
+    /// A prefix of the pending changes survives. What was made in a folder that is lost is lost as
+    /// well.
     pub(super) fn crash(&mut self, random: &mut fastrand::Rng) {
         let kept = random.usize(..=self.pending.len());
         self.keep(kept);

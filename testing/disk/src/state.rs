@@ -110,7 +110,8 @@ impl State {
     }
 }
 
-/// Counts a call, and refuses it when the machine or the process has stopped. Another thread may come first.
+/// Counts a call, and refuses it when the machine or the process has stopped. Another thread may
+/// come first.
 pub(super) fn call<'a>(
     state: &'a Mutex<State>,
     op: &'static str,

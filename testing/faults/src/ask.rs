@@ -1,5 +1,6 @@
-//! Questions to the cluster, over a socket of our own: who leads, who coordinates, who controls; and the making of
-//! the topic. Sockets belong to a namespace, so the harness runs itself in the clients': `faults ask …`.
+//! Questions to the cluster, over a socket of our own: who leads, who coordinates, who controls;
+//! and the making of the topic. Sockets belong to a namespace, so the harness runs itself in the
+//! clients': `faults ask …`.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;

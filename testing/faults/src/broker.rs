@@ -101,7 +101,8 @@ impl Broker {
         self.child = None;
         let log = std::fs::read_to_string(&self.log).unwrap_or_default();
         let last = log.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
-        // The report names files as the broker's data folder has them: where that lay is of no use to a reader.
+        // The report names files as the broker's data folder has them: where that lay is of no use
+        // to a reader.
         let last = last.replace(&format!("{}/", self.disk.data().display()), "");
         Ok(Some(format!("broker {} exited ({status}): {last}", self.id)))
     }
@@ -135,7 +136,8 @@ impl Broker {
         self.signal(Signal::CONT)
     }
 
-    /// SIGTERM; fails if it does not end in time, or with another status than it should. Gives the time that it took.
+    /// SIGTERM; fails if it does not end in time, or with another status than it should. Gives the
+    /// time that it took.
     pub(crate) fn terminate(&mut self) -> Result<Duration> {
         self.signal(Signal::TERM)?;
         let asked = Instant::now();

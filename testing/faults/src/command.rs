@@ -10,7 +10,8 @@ use crate::network::{ADMIN_PORT, KAFKA_PORT, LOGIN_PORT, broker_address};
 /// Any valid cluster id serves.
 const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 
-/// Settings that all brokers share, beyond what follows from their number. They are quoted in the report.
+/// Settings that all brokers share, beyond what follows from their number. They are quoted in the
+/// report.
 pub(crate) const SETTINGS: &[&str] = &[
     // Groups settle quickly, so that a scenario shows the fault and not this delay.
     "group.initial.rebalance.delay.ms=0",
@@ -57,8 +58,8 @@ impl Subject {
         }
     }
 
-    /// The command of broker number `id` of `brokers`, with its data in `data`. With `logins` it has an authorizer, and a second
-    /// listener with SCRAM.
+    /// The command of broker number `id` of `brokers`, with its data in `data`. With `logins` it
+    /// has an authorizer, and a second listener with SCRAM.
     pub(crate) fn broker(
         &self,
         id: usize,

@@ -1,5 +1,6 @@
-//! What copiers write. In one transaction a copier copies some records of the load to several partitions of [`COPIES`], gives
-//! some keys of [`LATEST`] new values, and commits the offsets up to which it has copied for the group [`COPIERS`].
+//! What copiers write. In one transaction a copier copies some records of the load to several
+//! partitions of [`COPIES`], gives some keys of [`LATEST`] new values, and commits the offsets up
+//! to which it has copied for the group [`COPIERS`].
 
 use std::fmt;
 use std::str::FromStr;
@@ -36,7 +37,8 @@ pub(crate) struct Range {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Ranges(pub(crate) Vec<Range>);
 
-/// A record of [`COPIES`]: each partition that a transaction writes to gets one, with the same ranges.
+/// A record of [`COPIES`]: each partition that a transaction writes to gets one, with the same
+/// ranges.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Copied {
     /// The copier, and the number of its transaction.
@@ -49,7 +51,8 @@ pub(crate) struct Copied {
 /// The keys that a transaction gives new values, and whether it deletes them.
 pub(crate) fn overwritten(number: u64) -> impl Iterator<Item = (u64, bool)> {
     (0..KEYS_PER_TRANSACTION).map(move |i| {
-        // The next transaction goes on with the next keys, and begins a round with other ones deleted.
+        // The next transaction goes on with the next keys, and begins a round with other ones
+        // deleted.
         let place = number * KEYS_PER_TRANSACTION + i;
         (place % KEYS, (place + place / KEYS).is_multiple_of(DELETED_OF))
     })

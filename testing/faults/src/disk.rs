@@ -14,8 +14,8 @@ pub(crate) enum Kind {
     Folder,
     /// A file system in memory of [`SMALL_MIB`], which can be filled.
     Small,
-    /// ext4 on a loop device, whose image lies in memory that can be taken away: then writes fail, and so
-    /// does syncing. It has an own number, by which a control group throttles it.
+    /// ext4 on a loop device, whose image lies in memory that can be taken away: then writes fail,
+    /// and so does syncing. It has an own number, by which a control group throttles it.
     Device,
 }
 
@@ -100,16 +100,16 @@ impl Disk {
         Ok(fs::remove_file(self.root().join("filler"))?)
     }
 
-    /// From now on the device refuses to write blocks that it does not have yet: writes land in the page cache, and
-    /// syncing fails.
+    /// From now on the device refuses to write blocks that it does not have yet: writes land in the
+    /// page cache, and syncing fails.
     pub(crate) fn fail(&self) -> Result<()> {
         let filler = fs::File::create(self.backing().join("filler"))?;
         write_until_full(filler);
         Ok(())
     }
 
-    /// The device writes again, and is mounted anew: ext4 stays read-only after an error. What the device refused is
-    /// gone. Nobody may use it while this happens.
+    /// The device writes again, and is mounted anew: ext4 stays read-only after an error. What the
+    /// device refused is gone. Nobody may use it while this happens.
     pub(crate) fn repair(&self) -> Result<()> {
         fs::remove_file(self.backing().join("filler"))?;
         tool::run("umount", [self.root()])?;

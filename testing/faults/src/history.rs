@@ -59,7 +59,8 @@ pub(crate) enum Event {
     End,
 }
 
-/// What a copier knows of the end of its transaction. One that it says nothing of was never to be committed.
+/// What a copier knows of the end of its transaction. One that it says nothing of was never to be
+/// committed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum TransactionEnd {
     /// It asks for the commit.
@@ -76,7 +77,8 @@ pub(crate) struct Client {
 }
 
 impl Client {
-    /// Reads a driver's output. A last line without its end is what a killed driver leaves: left out.
+    /// Reads a driver's output. A last line without its end is what a killed driver leaves: left
+    /// out.
     pub(crate) fn parse(name: &str, text: &str) -> Result<Self> {
         let whole = text.rfind('\n').map_or("", |end| &text[..end]);
         let events = whole

@@ -12,7 +12,8 @@
 //! | `history`, `check` | what clients did and saw, and the rules that judge it |
 //! | `report` | `docs/concepts/failure-modes.md` |
 //!
-//! It must not know the broker's code, only that of the client under test: what it sees is what a user sees, over the network.
+//! It must not know the broker's code, only that of the client under test: what it sees is what a
+//! user sees, over the network.
 #![allow(clippy::print_stdout)] // a command line tool
 
 mod ask;
@@ -73,7 +74,8 @@ struct Options {
     /// The `vltava` binary
     #[arg(long)]
     vltava: PathBuf,
-    /// The `vltava` binary of an earlier release, for scenarios that upgrade from it; without it they are left out
+    /// The `vltava` binary of an earlier release, for scenarios that upgrade from it; without it
+    /// they are left out
     #[arg(long, value_name = "BINARY")]
     older: Option<PathBuf>,
     /// Class path of Kafka's clients

@@ -1,5 +1,5 @@
-//! A network of the cluster's own: one namespace for each broker, one for the clients, and one with the bridge
-//! between them. It has no way out of the machine.
+//! A network of the cluster's own: one namespace for each broker, one for the clients, and one with
+//! the bridge between them. It has no way out of the machine.
 
 use std::fmt::Write as _;
 use std::io::{BufRead, BufReader};
@@ -88,7 +88,8 @@ impl Network {
         format!("{}-clients", self.prefix)
     }
 
-    /// A command inside a broker's namespace. `nsenter` becomes the program: its process id is the program's.
+    /// A command inside a broker's namespace. `nsenter` becomes the program: its process id is the
+    /// program's.
     pub(crate) fn in_broker(&self, id: usize) -> Command {
         inside(&self.broker(id))
     }
@@ -98,8 +99,8 @@ impl Network {
         inside(&self.clients())
     }
 
-    /// `node` hears nothing from `deaf_to` and what it says does not reach `mute_to`; in place of what was cut
-    /// before. Only packets between brokers: clients reach all of them.
+    /// `node` hears nothing from `deaf_to` and what it says does not reach `mute_to`; in place of
+    /// what was cut before. Only packets between brokers: clients reach all of them.
     pub(crate) fn cut(&self, node: usize, deaf_to: &[usize], mute_to: &[usize]) -> Result<()> {
         let rules = rules(deaf_to, mute_to);
         tool::run_command(self.in_broker(node).args(["nft", "-f", "-"]), &rules)
@@ -183,7 +184,8 @@ impl Drop for Network {
     }
 }
 
-/// Removes what harnesses left behind that were killed: namespaces that carry the number of no process.
+/// Removes what harnesses left behind that were killed: namespaces that carry the number of no
+/// process.
 pub(crate) fn sweep() -> Result<()> {
     for line in tool::words("ip netns list")?.lines() {
         let name = line.split_whitespace().next().unwrap_or_default();
@@ -201,7 +203,8 @@ fn port(id: usize) -> String {
     format!("broker-{id}")
 }
 
-/// Not by `ip netns exec`, which gives each program mounts of its own: a disk could not be unmounted under it.
+/// Not by `ip netns exec`, which gives each program mounts of its own: a disk could not be
+/// unmounted under it.
 fn inside(name: &str) -> Command {
     let mut command = Command::new("nsenter");
     command.arg(format!("--net=/run/netns/{name}"));

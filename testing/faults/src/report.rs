@@ -142,7 +142,8 @@ pub(crate) fn markdown(rows: &[Row], seed: u64) -> String {
     text
 }
 
-/// Each scenario once, with what its first run has noted, and the records that any of its runs has twice.
+/// Each scenario once, with what its first run has noted, and the records that any of its runs has
+/// twice.
 fn stories(rows: &[Row]) -> String {
     let mut text = String::new();
     for (number, row) in rows.iter().enumerate() {

@@ -1,4 +1,4 @@
-//! Any bytes as the messages, events, statements and values that a database sends.
+//! Fuzzes the parsers of database messages, events, statements and values.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {

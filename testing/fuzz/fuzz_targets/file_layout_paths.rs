@@ -1,4 +1,4 @@
-//! Any text as a part of a path, a file's name, a `path.format` and a record's time.
+//! Fuzzes path segments, file names, `path.format` and record timestamps.
 #![no_main]
 
 use connect_file_layout::{Layout, escape, unescape};

@@ -1,4 +1,5 @@
-//! Any bytes as what the HDFS sink reads from HDFS, from Hive's metastore and from its configuration.
+//! Any bytes as what the HDFS sink reads from HDFS, from Hive's metastore and from its
+//! configuration.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| connect_hdfs::parse_any(data));

@@ -1,5 +1,5 @@
-//! Any bytes, as any version of any message: decoding neither panics nor allocates without measure, and what was
-//! decoded survives being encoded and decoded again.
+//! Decodes arbitrary bytes as any message version. Decoding must not panic or allocate without
+//! bound, and decoded messages must round-trip.
 #![no_main]
 
 use bytes::Bytes;

@@ -1,4 +1,4 @@
-//! Any bytes as a stream of records, and as the JSON of a key.
+//! Fuzzes the parsing of record streams and JSON keys.
 #![no_main]
 
 #[path = "../../../services/rest-proxy/src/json_text/checks.rs"]

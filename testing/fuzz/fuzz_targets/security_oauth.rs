@@ -1,4 +1,4 @@
-//! Any bytes as a JSON Web Token, and as a key set.
+//! Fuzzes the JSON Web Token and key set parsers.
 #![no_main]
 
 #[allow(dead_code, reason = "other targets call the rest")]

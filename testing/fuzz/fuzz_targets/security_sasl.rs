@@ -1,4 +1,4 @@
-//! Any bytes as the messages of PLAIN, SCRAM and OAUTHBEARER, in both directions.
+//! Fuzzes client and server messages of PLAIN, SCRAM and OAUTHBEARER.
 #![no_main]
 
 #[allow(dead_code, reason = "other targets call the rest")]

@@ -1,4 +1,4 @@
-//! Any bytes as JAAS text, as mapping rules, and as a list of initial users.
+//! Fuzzes the parsers of JAAS configs, mapping rules and initial users.
 #![no_main]
 
 #[allow(dead_code, reason = "other targets call the rest")]

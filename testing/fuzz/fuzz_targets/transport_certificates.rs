@@ -1,4 +1,5 @@
-//! Any bytes as a certificate. Begin with that of `common/transport/tests/stores/version1.pem`, in DER, as the corpus.
+//! Any bytes as a certificate. Begin with that of `common/transport/tests/stores/version1.pem`, in
+//! DER, as the corpus.
 #![no_main]
 
 #[allow(dead_code, reason = "other targets call the rest")]

@@ -1,4 +1,5 @@
-//! Any bytes as a key or trust store: JKS, PEM, PKCS#12. Begin with a copy of `common/transport/tests/stores` as the corpus.
+//! Any bytes as a key or trust store: JKS, PEM, PKCS#12. Begin with a copy of
+//! `common/transport/tests/stores` as the corpus.
 #![no_main]
 
 #[allow(dead_code, reason = "other targets call the rest")]

@@ -1,4 +1,5 @@
-//! Deterministic simulation: a world made from a seed, and scenarios that check what must never happen in it.
+//! Deterministic simulation: a world made from a seed, and scenarios that check what must never
+//! happen in it.
 //!
 //! | module | what |
 //! |---|---|
@@ -11,11 +12,11 @@
 //! | [`quorum`](mod@quorum) | a whole metadata quorum: network, clocks, disks, changes of the voters |
 //! | `network`, `clock`, `seams`, `metadata_check` | what the worlds share |
 //!
-//! The scenarios run the product's own code (`storage`, `quorum`, `connect-group`, `streams`) and know no time but their own steps: the same seed
-//! gives the same run.
+//! The scenarios run the product's own code (`storage`, `quorum`, `connect-group`, `streams`) and
+//! know no time but their own steps: the same seed gives the same run.
 //!
-//! A scenario that cannot fail proves nothing, so each can be told to break a rule ([`Planted`], [`quorum::Bug`](mod@quorum)); tests check that the
-//! broken rule is found.
+//! A scenario that cannot fail proves nothing, so each can be told to break a rule ([`Planted`],
+//! [`quorum::Bug`](mod@quorum)); tests check that the broken rule is found.
 
 #![cfg(feature = "hooks")]
 
@@ -40,7 +41,8 @@ pub enum Planted {
     SyncDoesNothing,
     /// What was only appended is taken for acknowledged.
     AcknowledgeBeforeSync,
-    /// After a crash nobody checks the CRCs of what was not flushed: a disk may have written the end of a batch, and not its middle.
+    /// After a crash nobody checks the CRCs of what was not flushed: a disk may have written the
+    /// end of a batch, and not its middle.
     TailsTrusted,
     /// A log's first flush leaves out one of its syncs.
     FirstSyncLeftOut(storage::planted::FirstSync),

@@ -1,6 +1,7 @@
-//! Runs any number of seeds: `cargo run --release -p sim -- [quorum | connect | streams | cluster --scenario NAME] --seeds 10000 [--first N]`. One
-//! seed again: `--first N --seeds 1`; `--trace` then tells everything that happened in a quorum or a cluster, `--bug NAME` plants a
-//! known mistake. `explore` goes through every order of a few events in small quorums instead.
+//! Runs any number of seeds: `cargo run --release -p sim -- [quorum | connect | streams | cluster
+//! --scenario NAME] --seeds 10000 [--first N]`. One seed again: `--first N --seeds 1`; `--trace`
+//! then tells everything that happened in a quorum or a cluster, `--bug NAME` plants a known
+//! mistake. `explore` goes through every order of a few events in small quorums instead.
 #![allow(clippy::print_stdout)] // a command line tool
 
 use std::process::ExitCode;
@@ -25,7 +26,8 @@ enum World {
     Streams,
     /// The quorum, all scenarios of a cluster, Connect and Streams, over all cores.
     All,
-    /// Every bug that is planted in a cluster, in Connect or in Streams: in how many seeds it is found.
+    /// Every bug that is planted in a cluster, in Connect or in Streams: in how many seeds it is
+    /// found.
     Bugs,
     /// All that may happen to quorums of a few nodes, within bounds.
     Explore,

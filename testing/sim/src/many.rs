@@ -77,7 +77,8 @@ impl What {
     }
 }
 
-/// Looks for each planted bug in its scenario, on all cores; gives it with the first seed that shows it, if one of `seeds` does.
+/// Looks for each planted bug in its scenario, on all cores; gives it with the first seed that
+/// shows it, if one of `seeds` does.
 pub fn find_bugs(bugs: &[Bug], seeds: u64) -> Vec<(Bug, Option<Violation>)> {
     let (next, found) = (AtomicU64::new(0), Mutex::new(Vec::new()));
     let work = || {

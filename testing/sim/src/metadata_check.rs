@@ -32,8 +32,8 @@ impl MetadataChecker {
         }
     }
 
-    /// A node publishes an image; `before` is the offset of the one before it. `committed` is given the records of every frame
-    /// that nobody took for committed before.
+    /// A node publishes an image; `before` is the offset of the one before it. `committed` is given
+    /// the records of every frame that nobody took for committed before.
     pub(crate) fn published(
         &mut self,
         node: &QuorumNode,

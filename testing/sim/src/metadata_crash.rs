@@ -27,8 +27,8 @@ pub struct Report {
     pub failures: u32,
 }
 
-/// Runs the scenario for `steps` random steps: commands of a topic with its partitions each, in groups that share a
-/// sync, and crashes.
+/// Runs the scenario for `steps` random steps: commands of a topic with its partitions each, in
+/// groups that share a sync, and crashes.
 ///
 /// # Errors
 /// The first broken rule.
@@ -59,7 +59,8 @@ pub fn run(seed: u64, steps: u32, planted: Option<Planted>) -> Result<Report, Vi
                 image = image.with(records).map_err(|error| wrong(error.to_string()))?;
             }
             answered = image.clone();
-            // No descriptor is left to sync the folder after the new snapshot, or the new log, has its name.
+            // No descriptor is left to sync the folder after the new snapshot, or the new log, has
+            // its name.
             let fails = random.u8(..10) == 0;
             if fails {
                 disk.fail_folder_sync_after(random.u32(..2));

@@ -59,8 +59,9 @@ impl Network {
         (0..copies).map(|_| delay()).collect()
     }
 
-    /// What a transport may tell its caller about a request to a machine with a process or without: nothing, silence, or
-    /// a refused connection. Now and then it is refused although the process lives (a full backlog, a wrong address).
+    /// What a transport may tell its caller about a request to a machine with a process or without:
+    /// nothing, silence, or a refused connection. Now and then it is refused although the process
+    /// lives (a full backlog, a wrong address).
     pub(crate) fn gives_up(random: &mut fastrand::Rng, alive: bool) -> Option<NoAnswer> {
         let noticed = if alive { random.u32(..1000) < 2 } else { random.bool() };
         let refused = noticed && (alive || random.bool());

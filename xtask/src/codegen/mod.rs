@@ -15,7 +15,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 
-/// Generates the messages. With `check` nothing is written, and a difference to the committed files is an error.
+/// Generates the messages. With `check` nothing is written, and a difference to the committed files
+/// is an error.
 pub(crate) fn run(check: bool) -> anyhow::Result<()> {
     let protocol = Path::new(env!("CARGO_MANIFEST_DIR")).join("../common/protocol");
     let wanted = generate(&protocol.join("schemas"))?;

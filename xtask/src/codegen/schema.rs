@@ -168,7 +168,8 @@ pub(super) fn parse(text: &str) -> anyhow::Result<Option<Message>> {
     }))
 }
 
-/// Adds a struct and everything below it. A common struct that is met again gets the wider range of versions.
+/// Adds a struct and everything below it. A common struct that is met again gets the wider range of
+/// versions.
 fn collect(
     name: &str,
     versions: Versions,

@@ -1,4 +1,5 @@
-//! Debezium's JDBC sink, a plugin of Kafka Connect, from Maven Central. It brings PostgreSQL's JDBC driver.
+//! Debezium's JDBC sink, a plugin of Kafka Connect, from Maven Central. It brings PostgreSQL's JDBC
+//! driver.
 
 use std::path::PathBuf;
 
@@ -9,7 +10,8 @@ pub(super) const VERSION: &str = "3.6.0.Final";
 /// Of Hibernate's connection pool: from the series of Hibernate that the sink brings.
 const HIBERNATE_VERSION: &str = "7.2.19.Final";
 
-/// The sink names Hibernate's connection pool by its old group. Jackson and SLF4J are the worker's: with copies of its own, the task fails.
+/// The sink names Hibernate's connection pool by its old group. Jackson and SLF4J are the worker's:
+/// with copies of its own, the task fails.
 fn dependencies() -> String {
     format!(
         r#"

@@ -1,4 +1,5 @@
-//! Flink's Avro serializers, whose jar contains Confluent's Java client. Maven Central lacks Confluent's own serializers.
+//! Flink's Avro serializers, whose jar contains Confluent's Java client. Maven Central lacks
+//! Confluent's own serializers.
 
 use anyhow::Result;
 use e2e::install;

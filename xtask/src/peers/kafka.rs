@@ -8,11 +8,12 @@ use e2e::install;
 /// The version whose messages our codec is generated from.
 pub(crate) const VERSION: &str = "4.3.1";
 
-/// The bridge to the logger, without which Kafka says nothing of its errors: the release that Kafka brings.
+/// The bridge to the logger, without which Kafka says nothing of its errors: the release that Kafka
+/// brings.
 const LOG4J_VERSION: &str = "2.25.4";
 
-/// Everything that Kafka's `bin/` scripts put on their class path, and the example applications and the test driver of its Streams; Maven
-/// finds what these need.
+/// Everything that Kafka's `bin/` scripts put on their class path, and the example applications and
+/// the test driver of its Streams; Maven finds what these need.
 fn dependencies() -> String {
     format!(
         r#"

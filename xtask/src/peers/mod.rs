@@ -1,5 +1,5 @@
-//! Software of others that Vltava is tested with, or measured against: installed from its language's
-//! own registry into the cache, by version.
+//! Software of others that Vltava is tested with, or measured against: installed from its
+//! language's own registry into the cache, by version.
 
 pub(crate) mod apicurio;
 pub(crate) mod debezium;

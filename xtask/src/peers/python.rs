@@ -1,5 +1,5 @@
-//! Python clients, each in a virtual environment of its own: kafka-python, which does not build on librdkafka, and
-//! confluent-kafka, which is librdkafka.
+//! Python clients, each in a virtual environment of its own: kafka-python, which does not build on
+//! librdkafka, and confluent-kafka, which is librdkafka.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,5 @@
-//! Debezium's PostgreSQL source and MirrorMaker's connectors, plugins of Kafka Connect, from Maven Central.
+//! Debezium's PostgreSQL source and MirrorMaker's connectors, plugins of Kafka Connect, from Maven
+//! Central.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,5 @@
-//! Work without deadlines that uses the cores while a stage waits for brokers, clients or the linker.
+//! Work without deadlines that uses the cores while a stage waits for brokers, clients or the
+//! linker.
 
 use std::fs::File;
 use std::os::unix::process::CommandExt;
@@ -12,7 +13,8 @@ use crate::{process, workspace};
 /// Lines of the log that a failure shows.
 const LAST_LINES: usize = 200;
 
-/// A program that runs at the lowest priority. If it is dropped before it is done, it is ended with its children.
+/// A program that runs at the lowest priority. If it is dropped before it is done, it is ended with
+/// its children.
 #[derive(Debug)]
 pub(super) struct Job {
     name: String,

@@ -1,4 +1,4 @@
-//! A node that is broker and controller, of either make, started from a `server.properties` and nothing else.
+//! A combined broker and controller, Kafka or Vltava, configured only by `server.properties`.
 
 use std::path::Path;
 use std::process::Command;
@@ -20,7 +20,7 @@ pub(super) enum Make {
     Vltava,
 }
 
-/// Runs a test against both makes at the same time. Returns Kafka's result, and then ours.
+/// Runs a test against Kafka and Vltava concurrently, and returns the results in that order.
 pub(super) fn with_both<T: Send>(test: impl Fn(Make) -> Result<T> + Sync) -> Result<(T, T)> {
     std::thread::scope(|scope| {
         let kafka = scope.spawn(|| test(Make::Kafka));
@@ -29,15 +29,14 @@ pub(super) fn with_both<T: Send>(test: impl Fn(Make) -> Result<T> + Sync) -> Res
     })
 }
 
-/// What a node is started with.
 pub(super) struct Settings<'a> {
-    /// Name and protocol of each listener for clients. The first is that of the brokers.
+    /// Name and protocol of each client listener. The first is also the inter-broker listener.
     pub(super) listeners: &'a [(&'a str, &'a str)],
     /// The password of the super user `admin`.
     pub(super) password: &'a str,
-    /// Further lines of the file.
+    /// Additional properties.
     pub(super) lines: String,
-    /// Where the keys of an identity provider are.
+    /// The identity provider's JWKS URL.
     pub(super) jwks: &'a str,
 }
 

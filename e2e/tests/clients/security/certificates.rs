@@ -1,4 +1,4 @@
-//! Certificates and keys, made by OpenSSL as people make them.
+//! Certificates and keys generated with OpenSSL.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -8,8 +8,8 @@ use e2e::process;
 
 pub(super) const STORE_PASSWORD: &str = "password-of-the-key-store";
 
-/// A folder with `ca.crt`, `broker.p12`, and `NAME.crt`, `NAME.key` and both in `NAME.pem` for the clients `alice`, `expired`
-/// and `foreign`. All three name the user alice.
+/// A directory with `ca.crt`, `broker.p12`, and `NAME.crt`, `NAME.key` and combined `NAME.pem` for
+/// `alice`, `expired` and `foreign`. All three identify the user alice.
 pub(super) struct Certificates(PathBuf);
 
 impl Certificates {

@@ -1,4 +1,4 @@
-//! Promise: clients log in with the tickets of a real KDC, as the user that the rules make of their principal, and as to Apache Kafka.
+//! Kerberos authentication and principal mapping match Apache Kafka, using a real KDC.
 
 use std::path::Path;
 use std::process::Command;
@@ -16,9 +16,9 @@ use super::site::client_keys;
 use crate::java::Java;
 
 const BROKER: &str = "kafka/localhost";
-/// The rules make `alice` of it, who may use the topic `orders`.
+/// Maps to `alice`, who may use the topic `orders`.
 const ALICE: &str = "app-Alice/laptop";
-/// The rules make no user of it.
+/// Matches no mapping rule.
 const STRAY: &str = "stray/laptop";
 const REFUSED: &str = "SASL authentication error";
 
@@ -29,7 +29,7 @@ struct Site {
 }
 
 #[test]
-fn clients_log_in_by_kerberos_and_are_refused_as_by_kafka() -> Result<()> {
+fn kerberos_authentication_matches_kafka() -> Result<()> {
     with_both(|make| {
         let folder = tempfile::tempdir()?;
         let site = Site::start(make, folder.path())?;
@@ -75,7 +75,7 @@ sasl.kerberos.principal.to.local.rules=RULE:[2:$1@$0](app-.*@{REALM})s/app-(.*)@
         Ok(Self { broker: Broker::start(make, folder, &settings)?, realm, certificates })
     }
 
-    /// The super user makes the topic by our command line, and the ACL by Kafka's.
+    /// Creates the topic with Vltava's CLI and the ACL with Kafka's, as the super user.
     fn admit_alice(&self) -> Result<()> {
         let (file, at) = (self.certificates.path("admin.properties"), &self.broker.addresses[0]);
         let keys = client_keys(&self.certificates, "GSSAPI", &self.realm.login("admin"));
@@ -114,7 +114,7 @@ sasl.kerberos.principal.to.local.rules=RULE:[2:$1@$0](app-.*@{REALM})s/app-(.*)@
         Ok(())
     }
 
-    /// With the tickets in the cache. By Debian's Python, whose packages have the system's GSSAPI: those from PyPI come without it.
+    /// Uses cached tickets and Debian's Python, since the PyPI packages lack system GSSAPI.
     fn python(&self) -> Result<()> {
         let mut own = Command::new(std::env::var("KAFKA_PYTHON").context("no KAFKA_PYTHON")?);
         let folder =
@@ -131,7 +131,7 @@ sasl.kerberos.principal.to.local.rules=RULE:[2:$1@$0](app-.*@{REALM})s/app-(.*)@
         Ok(())
     }
 
-    /// With the tickets in the cache.
+    /// Uses cached tickets.
     fn kcat(&self, arguments: &[&str]) -> Result<String> {
         let mut kcat = self.realm.command("kcat");
         kcat.args(["-b", &self.broker.addresses[0], "-X", "security.protocol=SASL_SSL"]);
@@ -150,7 +150,7 @@ sasl.kerberos.principal.to.local.rules=RULE:[2:$1@$0](app-.*@{REALM})s/app-(.*)@
         })
     }
 
-    /// The cache has a ticket under the key from before. The new key is of the other type.
+    /// The cached ticket uses the old key. The new key has a different encryption type.
     fn change_the_brokers_key(&self) -> Result<()> {
         self.realm.change_key(BROKER, "aes128-cts")?;
         self.kcat_is_refused()?;

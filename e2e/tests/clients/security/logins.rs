@@ -1,4 +1,5 @@
-//! Promise: other people's clients log in with every mechanism over TLS, and each refusal reaches them as Apache Kafka's does.
+//! Third-party clients authenticate with every mechanism over TLS, and get the same errors as from
+//! Apache Kafka.
 
 use std::process::Command;
 
@@ -14,7 +15,7 @@ use crate::java::Java;
 
 const TRIES: usize = 4;
 
-/// How an attempt ends.
+/// The outcome of an attempt.
 #[derive(Debug, Clone, Copy)]
 enum End {
     Served,
@@ -23,7 +24,7 @@ enum End {
     NoRight,
 }
 
-/// Each client, and what it reports for the three kinds of refusals.
+/// Each client's error text for the three kinds of rejection.
 const CLIENTS: [(&str, [&str; 3]); 4] = [
     (
         "java",
@@ -39,7 +40,7 @@ const CLIENTS: [(&str, [&str; 3]); 4] = [
 ];
 
 #[test]
-fn every_client_logs_in_and_is_refused_as_by_kafka() -> Result<()> {
+fn authentication_matches_kafka_for_every_client() -> Result<()> {
     let (kafka, ours) = with_both(|make| {
         let folder = tempfile::tempdir()?;
         let site = Site::start(make, folder.path())?;
@@ -48,7 +49,8 @@ fn every_client_logs_in_and_is_refused_as_by_kafka() -> Result<()> {
         let mut reports = Vec::new();
         for (client, refusals) in CLIENTS {
             let mut attempts = attempts(&site, client, &token);
-            // librdkafka before 2.6.1 repeats its nonce in SCRAM's last message, which Kafka 4 refuses.
+            // librdkafka before 2.6.1 repeats its nonce in SCRAM's final message, which Kafka 4
+            // rejects.
             if (make, client) == (Make::Kafka, "kcat") {
                 attempts.retain(|(attempt, _)| !attempt["name"].to_string().contains("SCRAM"));
             }
@@ -61,7 +63,7 @@ fn every_client_logs_in_and_is_refused_as_by_kafka() -> Result<()> {
         }
         Ok(reports)
     })?;
-    // Java's client shows the broker's message, and nothing of ports and times.
+    // The Java client reports the broker's message without ports or timestamps.
     let refusals = |report: &str| -> Vec<String> {
         report.lines().filter(|line| !line.contains("SslAuth")).map(str::to_owned).collect()
     };
@@ -108,7 +110,7 @@ fn attempts(site: &Site, client: &str, (token, hmac): &(String, String)) -> Vec<
         attempts.push((sasl(mechanism, "alice", "wrong"), End::LoginRefused));
     }
     if client == "kcat" {
-        // Debian's librdkafka cannot fetch tokens: it makes unsigned ones.
+        // Debian's librdkafka cannot fetch tokens, so it creates unsigned ones.
         attempts.push((with(sasl("OAUTHBEARER", "alice", ""), "broker", &at[2]), End::Served));
     } else {
         attempts.push((oauth("alice"), End::Served));
@@ -116,15 +118,15 @@ fn attempts(site: &Site, client: &str, (token, hmac): &(String, String)) -> Vec<
     }
     if client == "java" {
         attempts.push((oauth("stranger"), End::LoginRefused));
-        // The others have no delegation tokens.
+        // The other clients do not support delegation tokens.
         let delegated = with(sasl("SCRAM-SHA-512", token, hmac), "delegated", "true");
         attempts.push((with(delegated, "name", "java delegation token"), End::Served));
     }
     attempts
 }
 
-/// Makes the attempts, and returns how each has ended. A client that writes to a connection which the broker has just closed reports that
-/// instead of the refusal, so an attempt that fails in another way than expected is made again.
+/// Runs the attempts and returns their outcomes. Retries unexpected failures, since a client may
+/// report a closed connection instead of the rejection.
 fn check(
     site: &Site,
     client: &str,
@@ -135,7 +137,7 @@ fn check(
     for _ in 0..TRIES {
         let input = Value::from_iter(left.iter().map(|(attempt, _)| attempt.clone()));
         report = process::run(&mut driver(site, client)?, &input.to_string())?;
-        // Java's log is between them.
+        // Java's log lines are interleaved.
         let lines: Vec<&str> =
             report.lines().filter(|line| line.split(' ').next() == Some(client)).collect();
         ensure!(lines.len() == left.len(), "{report}");

@@ -1,4 +1,4 @@
-//! Protected brokers. Apache Kafka and Vltava are started from the same `server.properties`, and must answer alike.
+//! Security tests. Apache Kafka and Vltava use the same `server.properties` and must respond alike.
 
 mod brokers;
 mod certificates;
@@ -8,5 +8,5 @@ mod rights;
 mod secrets;
 mod site;
 
-/// The folder of the programs that these tests run.
+/// The directory of the test driver programs.
 const DRIVERS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/clients/security");

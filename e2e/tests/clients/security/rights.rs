@@ -1,5 +1,5 @@
-//! Promise: every API is refused, filtered or served as by Apache Kafka, whatever rights its caller has. The cases are in
-//! `matrix/cases.yaml`; an API that is offered and has none fails the test.
+//! Every API is authorized and filtered as in Apache Kafka. Each supported API must have a case in
+//! `matrix/cases.yaml`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -15,11 +15,11 @@ use crate::java::Java;
 /// As in `matrix/Wire.java`.
 const PASSWORD: &str = "matrix-password";
 
-/// Request and user → what the answer says.
+/// Response summaries, keyed by request and user.
 type Answers = BTreeMap<String, String>;
 
 #[test]
-fn every_api_is_authorized_as_by_kafka() -> Result<()> {
+fn authorization_matches_kafka_for_every_api() -> Result<()> {
     let classes = tempfile::tempdir()?;
     let java =
         Java::from_environment()?.with_sources(&format!("{DRIVERS}/matrix"), classes.path())?;

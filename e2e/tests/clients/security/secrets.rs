@@ -1,4 +1,4 @@
-//! Promise: no password, key or token is in a log at its finest level, in an answer, or in a file that a broker writes.
+//! Passwords, keys and tokens never appear in trace logs, responses or broker files.
 
 use std::path::Path;
 use std::process::Command;
@@ -15,10 +15,10 @@ use super::certificates::STORE_PASSWORD;
 use super::site::{ADMIN_PASSWORD, PASSWORD, Site};
 
 const DEADLINE: Duration = Duration::from_secs(60);
-/// What every signed token of `provider.py` begins with.
+/// The common prefix of tokens signed by `provider.py`.
 const SIGNED_TOKEN: &str = "eyJhbGciOiAiUlMyNTYiLCAia2lkIjogIm9uZSJ9";
 
-/// Runs the workers on a broker that clients have used, and then looks through all that any of them has written.
+/// Runs the workers against a used broker, then scans all their output for secrets.
 pub(super) fn none_is_shown(site: &Site, folder: &Path, token_hmac: &str) -> Result<()> {
     let (rest, schemas) = (vltava::free_address()?, vltava::free_address()?);
     let start = |name: &str, options: String| {
@@ -74,7 +74,7 @@ pub(super) fn none_is_shown(site: &Site, folder: &Path, token_hmac: &str) -> Res
     Ok(())
 }
 
-/// Runs a connector with a login of its own. Returns what the REST API says of it.
+/// Runs a connector with separate credentials and returns its REST representation.
 fn copy_a_line_as_alice(url: &str, folder: &Path, site: &Site) -> Result<String> {
     let curl = |arguments: &[&str]| {
         let mut command = Command::new("curl");

@@ -1,4 +1,5 @@
-//! A broker with every mechanism over TLS, its identity provider, and its users, who are made by Kafka's own tools.
+//! A broker with every mechanism over TLS, an identity provider, and users created with Kafka's
+//! tools.
 
 use std::path::Path;
 use std::process::Command;
@@ -19,9 +20,8 @@ const MODULES: &str = "org.apache.kafka.common.security";
 pub(super) struct Site {
     pub(super) broker: Broker,
     pub(super) certificates: Certificates,
-    /// Where clients get tokens.
     pub(super) token_url: String,
-    /// The file with the super user's client keys.
+    /// The super user's client properties file.
     pub(super) admin: String,
     _provider: Server,
 }
@@ -60,7 +60,8 @@ impl Site {
         })
     }
 
-    /// `alice` may use the topic `orders`, `nobody` may do nothing, `revoked` has a password no more.
+    /// `alice` may use the topic `orders`, `nobody` has no ACLs, and the password of `revoked` is
+    /// deleted.
     pub(super) fn add_users(&self) -> Result<()> {
         self.tool("org.apache.kafka.tools.TopicCommand", "--create --topic orders")?;
         let acls = "org.apache.kafka.tools.AclCommand";
@@ -109,7 +110,7 @@ impl Site {
     }
 }
 
-/// The keys of a client that logs in by SASL over TLS.
+/// Returns client properties for SASL over TLS.
 pub(super) fn client_keys(certificates: &Certificates, mechanism: &str, login: &str) -> String {
     format!(
         "security.protocol=SASL_SSL\nsasl.mechanism={mechanism}\nsasl.jaas.config={login}\n\

@@ -1,7 +1,9 @@
-//! Promise: when workers are killed, paused or cut off, no line is lost and no task runs on two workers at once.
+//! When workers are killed, paused or partitioned, no line is lost and no task runs twice
+//! concurrently.
 //!
-//! Each fault happens once, to 40 connectors of one task. With `VLTAVA_CONNECT_MINUTES=10` the 40 connectors have 100 tasks, and the
-//! faults are repeated for so long, and at least until each has met every worker, a leader and a follower.
+//! By default, each fault occurs once with 40 single-task connectors. With
+//! `VLTAVA_CONNECT_MINUTES=10` there are 100 tasks, and faults repeat for that long and until each
+//! has hit every worker, a leader and a follower.
 
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -97,7 +99,8 @@ impl Test {
         Ok(())
     }
 
-    /// A task that starts again goes back to its last commit. Only a loss, or two tasks that take turns, makes a number jump ahead.
+    /// A restarted task resumes from its last commit. A forward jump means data loss or two
+    /// interleaved tasks.
     fn kill(&mut self) -> Result<()> {
         let first_new = self.group.lines;
         self.group.append(100)?;
@@ -114,7 +117,7 @@ impl Test {
         Ok(())
     }
 
-    /// The victim's tasks wake up behind lines that others have read since, and must not read them again.
+    /// The victim's tasks must not reread lines that other workers read during the pause.
     fn pause(&mut self) -> Result<()> {
         let first_new = self.group.lines;
         self.workers[0].server.signal("STOP")?;
@@ -131,8 +134,9 @@ impl Test {
         Ok(())
     }
 
-    /// The victim runs on and can read its input. Its sinks must give up their files by themselves, and its sources must not read a
-    /// line once others have their tasks. What they have read before may arrive late, and so twice.
+    /// The victim keeps running and can read its input. Its sinks must release their files, and its
+    /// sources must stop before their tasks are reassigned. Earlier reads may arrive late as
+    /// duplicates.
     fn cut_off(&mut self) -> Result<()> {
         self.until_sources_have_committed()?;
         let victim = &self.workers[0];

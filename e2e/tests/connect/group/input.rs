@@ -1,4 +1,4 @@
-//! What the pipelines' sources read: the numbers from 0 up, in a file for each pipeline or in tables that all share.
+//! Source input: sequential numbers in per-pipeline files or shared tables.
 
 use std::fs::File;
 use std::io::Write as _;
@@ -28,7 +28,7 @@ impl Input {
 }
 
 impl Group {
-    /// Each has a source task of its own.
+    /// Returns one topic per source task.
     pub(super) fn topics(&self, pipeline: usize) -> Vec<String> {
         match self.input {
             Input::Files => vec![format!("lines-{pipeline}")],
@@ -60,7 +60,7 @@ impl Group {
         }
     }
 
-    /// Gives every source task so many more numbers.
+    /// Appends `count` numbers for every source task.
     pub(super) fn append(&mut self, count: usize) -> Result<()> {
         let (first, last) = (self.lines, self.lines + count - 1);
         match &self.input {

@@ -1,4 +1,4 @@
-//! Workers of one group as processes, ours and Kafka's.
+//! Groups of Vltava and Kafka worker processes.
 
 mod faults;
 mod input;
@@ -21,7 +21,7 @@ use tempfile::TempDir;
 
 use self::input::Input;
 
-/// What the workers of both kinds have.
+/// Settings shared by both kinds of worker.
 const SETTINGS: &str = "group.id=workers\n\
     config.storage.topic=configs\noffset.storage.topic=offsets\nstatus.storage.topic=statuses\n\
     config.storage.replication.factor=1\noffset.storage.replication.factor=1\nstatus.storage.replication.factor=1\n\
@@ -106,7 +106,7 @@ impl Group {
         worker.put(&format!("/connectors/sink-{n}/config"), Some(&sink))
     }
 
-    /// The numbers of each source task in the output files, once they end with the last of its input.
+    /// Waits until the output is complete and returns each source task's numbers.
     fn until_copied(&self) -> Result<Vec<Vec<usize>>> {
         wait::until("all lines", DEADLINE, || {
             let mut all = Vec::new();
@@ -123,8 +123,8 @@ impl Group {
         })
     }
 
-    /// Waits until each of the workers shows that no task is unassigned or has failed, and that they have equally many, give or
-    /// take one. Returns the states of each connector's tasks.
+    /// Waits until all workers report no unassigned or failed tasks and a balance within one.
+    /// Returns the task states by connector.
     fn until_shared(&self, workers: &[&Worker]) -> Result<BTreeMap<String, Vec<Value>>> {
         let total: usize = (0..self.pipelines).map(|n| self.topics(n).len() + 1).sum();
         let tasks_by = |asked: &Worker| {
@@ -152,7 +152,7 @@ impl Group {
     }
 }
 
-/// The numbers of a topic in an output file. Only a file of several topics has their names before the numbers.
+/// Parses a topic's numbers from an output file. Only multi-topic files prefix them with the topic.
 fn numbers_of(topic: &str, text: &str) -> Result<Vec<usize>> {
     let lines = text.lines().map(|line| line.split_once(' ').unwrap_or((topic, line)));
     lines.filter(|(of, _)| *of == topic).map(|(_, number)| Ok(number.parse()?)).collect()
@@ -169,7 +169,7 @@ impl Worker {
         Ok(serde_json::from_str(&answer).unwrap_or_default())
     }
 
-    /// Repeats the request: the answer is 409 during a rebalance.
+    /// Retries, since the response is 409 during a rebalance.
     fn put(&self, path: &str, body: Option<&Value>) -> Result<()> {
         wait::until(path, DEADLINE, || self.ask("PUT", path, body)).map(drop)
     }

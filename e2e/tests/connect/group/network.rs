@@ -1,7 +1,6 @@
-//! Proxies in front of the broker and the workers, which can cut one worker off from all others.
+//! Proxies that can partition one worker from the broker and other workers.
 //!
-//! A connection that is cut stays open and carries nothing. What was sent meanwhile arrives afterwards, as in a network that drops
-//! packets for a while.
+//! Partitioned connections stay open and deliver their data later, as during temporary packet loss.
 
 use std::fs;
 use std::net::SocketAddr;
@@ -23,7 +22,7 @@ pub(super) struct Victim {
 }
 
 impl Network {
-    /// Returns an address that leads to `target` until the test's process ends.
+    /// Starts a proxy to `target` that runs until the test process exits.
     pub(super) fn proxy(&self, target: SocketAddr) -> Result<SocketAddr> {
         let proxy = Proxy::bind()?;
         let (address, network) = (proxy.address(), self.clone());
@@ -37,7 +36,7 @@ impl Network {
         Ok(address)
     }
 
-    /// Cuts a worker off, or with `None` lets it come back.
+    /// Partitions a worker, or heals the partition with `None`.
     pub(super) fn cut_off(&self, victim: Option<Victim>) {
         *self.0.0.lock().unwrap() = victim;
         self.0.1.notify_all();
@@ -60,7 +59,7 @@ impl Network {
     }
 }
 
-/// Whether the socket from `client` to `proxy` is one of this process, or is closed and so of no other.
+/// Returns whether the socket from `client` to `proxy` belongs to `pid` or is already closed.
 fn may_have_connected(pid: u32, client: SocketAddr, proxy: SocketAddr) -> bool {
     let has_port = |field: &str, of: SocketAddr| field.ends_with(&format!(":{:04X}", of.port()));
     let look_up = |_| {
@@ -69,7 +68,7 @@ fn may_have_connected(pid: u32, client: SocketAddr, proxy: SocketAddr) -> bool {
         let row = rows.find(|row| has_port(row[1], client) && has_port(row[2], proxy))?;
         Some(row[9].to_owned())
     };
-    // A row can be missed while others come and go.
+    // Concurrent changes to the socket table can hide a row.
     let Some(inode) = (0..3).find_map(look_up).filter(|inode| inode != "0") else { return true };
     let socket = format!("socket:[{inode}]");
     let mut files = fs::read_dir(format!("/proc/{pid}/fd")).into_iter().flatten().flatten();

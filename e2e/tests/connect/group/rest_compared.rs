@@ -1,4 +1,4 @@
-//! Promise: the REST API answers as a running Kafka Connect does, field by field, but for the fields that `rest_requests.txt` names.
+//! REST responses match Kafka Connect's, except for the fields listed in `rest_requests.txt`.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -11,7 +11,8 @@ use serde_json::{Map, Value, json};
 
 use super::{Group, Worker};
 
-/// Fields that may differ wherever they are: prose, the plugins' versions, and the position of a key in a form.
+/// Fields that may differ wherever they are: prose, the plugins' versions, and the position of a
+/// key in a form.
 const IGNORED: [&str; 4] = ["documentation", "version", "order", "order_in_group"];
 
 #[derive(Default)]
@@ -22,7 +23,7 @@ struct Request<'a> {
 }
 
 #[test]
-fn requests_get_the_answers_of_kafkas_worker() -> Result<()> {
+fn responses_match_kafka_worker() -> Result<()> {
     let groups = [Group::start(0)?, Group::start(0)?];
     for group in &groups {
         std::fs::write(group.dir.path().join("in.txt"), "a\nb\nc\n")?;
@@ -53,7 +54,8 @@ fn requests() -> Result<Vec<Request<'static>>> {
 }
 
 impl Request<'_> {
-    /// The status code, the location and the body. It is sent again while the worker rebalances, or a sink's tasks have not left their group.
+    /// Returns the status, location and body. Retries during rebalances and while sink tasks leave
+    /// their group.
     fn send(&self, worker: &Worker) -> Result<Value> {
         let mut parts = self.line.splitn(3, ' ');
         let (method, path) = parts.next().zip(parts.next()).context("no path")?;
@@ -108,7 +110,7 @@ impl Request<'_> {
     }
 }
 
-/// An object's fields, or an array's elements: by their names if they have some, else by their positions.
+/// Returns an object's fields or an array's elements, keyed by name or else by index.
 fn fields(value: &Value) -> Option<Map<String, Value>> {
     let named = |(position, element): (usize, &Value)| {
         let names = [element, &element["class"], &element["name"], &element["value"]["name"]];

@@ -1,4 +1,4 @@
-//! Which worker meets the next fault.
+//! Selects the target worker of each fault.
 
 use std::net::SocketAddr;
 
@@ -8,12 +8,12 @@ use e2e::wait;
 
 use super::Worker;
 
-/// The workers that have met one kind of fault, each with whether it was the leader then.
+/// Past targets of one kind of fault, and whether each was the leader.
 #[derive(Default)]
 pub(super) struct Victims(Vec<(SocketAddr, bool)>);
 
 impl Victims {
-    /// The position of a worker that has met the fault least often; of several, one that has the preferred role.
+    /// Returns the index of the least targeted worker, breaking ties by the preferred role.
     pub(super) fn choose(&mut self, workers: &[Worker], prefers_leader: bool) -> Result<usize> {
         let leader = leader_of(workers)?;
         let rank = |n: &usize| (self.times(&workers[*n]), (*n == leader) != prefers_leader);
@@ -22,7 +22,7 @@ impl Victims {
         Ok(chosen)
     }
 
-    /// Whether every worker has been one, and both a leader and a follower.
+    /// Returns whether every worker and both roles have been targeted.
     pub(super) fn are_complete(&self, workers: &[Worker]) -> bool {
         let has_role = |leads| self.0.iter().any(|(_, has_led)| *has_led == leads);
         workers.iter().all(|worker| self.times(worker) > 0) && has_role(true) && has_role(false)
@@ -33,7 +33,7 @@ impl Victims {
     }
 }
 
-/// Only the leader takes a change that must not be forwarded. This one changes nothing.
+/// Finds the leader with a no-op change that may not be forwarded.
 fn leader_of(workers: &[Worker]) -> Result<usize> {
     let path = "/connectors/source-0/resume?forward=false";
     wait::until("one leader", DEADLINE, || {

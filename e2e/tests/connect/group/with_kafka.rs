@@ -1,4 +1,5 @@
-//! Promise: connectors move from Kafka's workers to ours and back, with their offsets and states, while both are in one group.
+//! Connectors migrate between Kafka and Vltava workers in one group, keeping their offsets and
+//! states.
 
 use anyhow::{Result, ensure};
 use e2e::vltava::free_address;
@@ -24,7 +25,7 @@ fn connectors_move_from_kafkas_worker_to_ours_and_back() -> Result<()> {
     ours.put("/connectors/source-0/resume", None)?;
     copy_more(&mut group)?;
 
-    // Ours leads.
+    // The Vltava worker leads.
     let kafkas = group.kafkas_worker()?;
     add_pipelines(&mut group, &kafkas, &ours)?;
     ours.server.terminate()?;
@@ -32,7 +33,8 @@ fn connectors_move_from_kafkas_worker_to_ours_and_back() -> Result<()> {
     copy_more(&mut group)
 }
 
-/// The follower forwards the new connectors, and signs the task configurations of those that it is assigned.
+/// The follower forwards the new connectors, and signs the task configurations of those that it is
+/// assigned.
 fn add_pipelines(group: &mut Group, follower: &Worker, leader: &Worker) -> Result<()> {
     group.until_shared(&[follower, leader])?;
     let new = group.pipelines;

@@ -5,13 +5,13 @@ use e2e::kubectl::Pod;
 
 use super::{install, objects, pods};
 
-/// How the operator ends at a fail point.
+/// The operator's exit code at a fail point.
 const EXIT_CODE: i64 = 86;
 
-/// An operator that dies once at each step of what it does, as long as this lives.
+/// While this exists, the operator crashes once at each step.
 #[derive(Debug)]
 pub(crate) struct FailPoints {
-    /// The operator's pod: its containers die, and it stays.
+    /// The operator's pod, which outlives its container restarts.
     pod: Option<Pod>,
 }
 
@@ -19,7 +19,7 @@ impl FailPoints {
     pub(crate) fn install() -> Result<Self> {
         let mut guard = Self { pod: None };
         install(&[
-            // The one that dies is the one that leads.
+            // Ensure that the crashing operator is the leader.
             "--set",
             "replicas=1",
             "--set-json",
@@ -35,7 +35,8 @@ impl FailPoints {
         Ok(guard)
     }
 
-    /// Fails unless the operator has died once at each of these, which are sorted, and in no other way.
+    /// Fails unless the operator crashed exactly once at each of the sorted `steps`, and nowhere
+    /// else.
     pub(crate) fn died_at(&self, steps: &[&str]) -> Result<()> {
         let after = objects()?;
         ensure!(after.len() == 1, "{} operators", after.len());
@@ -52,7 +53,7 @@ impl FailPoints {
         Ok(())
     }
 
-    /// An operator without again.
+    /// Reinstalls the operator without fail points.
     pub(crate) fn remove(self) -> Result<()> {
         std::mem::forget(self);
         install(&[])

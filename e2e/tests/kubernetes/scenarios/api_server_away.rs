@@ -1,5 +1,5 @@
-//! Promise: brokers need no API server. While it is away the cluster serves; when it is back a change that was under way
-//! goes on, and no operator was restarted but one whose lease another one has taken over.
+//! Brokers keep serving during an API server outage, and changes resume afterwards. An operator
+//! restarts only if it lost its lease.
 
 use std::time::Duration;
 
@@ -13,11 +13,12 @@ const LASTS: Duration =
     Duration::from_secs(if cfg!(feature = "kubernetes-long") { 60 } else { 20 });
 
 #[test]
-fn the_api_server_is_away_in_the_middle_of_scaling_and_of_a_roll() -> Result<()> {
+fn survives_api_server_outage_during_scaling_and_rolling_update() -> Result<()> {
     operator::installed()?;
     Scenario::run("api-away", 3, |scenario| {
         let brokers = &scenario.brokers;
-        // When it is back it believes in no node for a while, and so in no pod: no reason to roll them all at once.
+        // After the outage, all nodes and pods briefly appear unready. That must not restart all
+        // brokers together.
         scenario.at_most_away(1);
         let (before, mut leaders) = (operator::pods()?, vec![operator::leader()?]);
         if cfg!(feature = "kubernetes-long") {
@@ -42,7 +43,7 @@ fn the_api_server_is_away_in_the_middle_of_scaling_and_of_a_roll() -> Result<()>
         leaders.push(operator::leader()?);
         let after = operator::pods()?;
         eprintln!("{leaders:?} led; operators before {before:?}, after {after:?}");
-        // The lease has run out: if another operator was quicker to take it, the one that led begins anew.
+        // The lease has expired. The previous leader restarts if another operator acquired it.
         for (old, new) in before.iter().zip(&after) {
             let lost = leaders.windows(2).filter(|pair| pair[0] == old.name && pair[1] != old.name);
             let allowed = old.restarts + lost.count() as u64;

@@ -1,11 +1,11 @@
-//! Promise: a spec with which brokers cannot start stops at the first of them, and a corrected one is taken up.
+//! A rolling update to a crashing spec stops at the first broker and recovers once corrected.
 
 use anyhow::{Context, Result, ensure};
 use e2e::scenario::Scenario;
 
 use crate::operator;
 
-/// As often as the first pod likes to crash.
+/// Allows the first pod to crash any number of times.
 const OFTEN: usize = 1_000;
 
 #[test]
@@ -20,7 +20,7 @@ fn a_roll_to_a_spec_that_crashes_is_corrected() -> Result<()> {
         let bad = before.iter().find(|pod| message.contains(&pod.name));
         let bad = bad.context("no pod of ours is named")?.name.clone();
         scenario.hurts(&bad, OFTEN);
-        // It does not go on to the next one.
+        // The update must not proceed to the next broker.
         std::thread::sleep(std::time::Duration::from_secs(20));
         let others = |pods: Vec<e2e::kubectl::Pod>| {
             pods.into_iter().filter(|pod| pod.name != bad).collect::<Vec<_>>()

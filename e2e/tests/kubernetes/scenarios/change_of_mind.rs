@@ -1,4 +1,4 @@
-//! Promise: who changes their mind half-way through removing brokers gets back what was there.
+//! Reverting a scale-down midway restores the original brokers.
 
 use anyhow::Result;
 use e2e::scenario::Scenario;
@@ -11,7 +11,7 @@ fn five_to_three_and_back_to_five_half_way() -> Result<()> {
     Scenario::run("change-of-mind", 5, |scenario| {
         let brokers = &scenario.brokers;
         brokers.scale(3)?;
-        // Little data moves quickly: the change of mind may come when one of them is gone already.
+        // With little data, one broker may already be removed before the revert.
         scenario.hurts("change-of-mind-3-0", 1);
         scenario.hurts("change-of-mind-4-0", 1);
         let message =

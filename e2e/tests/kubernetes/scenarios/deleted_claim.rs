@@ -1,4 +1,5 @@
-//! Promise: a claim that somebody has deleted by mistake is not finished off by a roll or a drain; the Cluster says what to do.
+//! A rolling update or drain does not complete an accidental claim deletion, and the Cluster
+//! reports the remedy.
 
 use std::time::Duration;
 
@@ -9,11 +10,11 @@ use e2e::scenario::Scenario;
 use super::emptied::emptied;
 use crate::operator;
 
-/// Time in which a roll would have come to the broker.
+/// Long enough for a rolling update to reach the broker.
 const WATCHED: Duration = Duration::from_secs(30);
 
 #[test]
-fn a_roll_does_not_finish_off_a_deleted_claim() -> Result<()> {
+fn rolling_update_does_not_finalize_deleted_claim() -> Result<()> {
     operator::installed()?;
     Scenario::run("deleted-claim", 3, |scenario| {
         scenario.at_most_away(1);
@@ -32,18 +33,18 @@ fn a_roll_does_not_finish_off_a_deleted_claim() -> Result<()> {
         ensure!(refused.contains("was deleted"), "{refused}");
         ensure!(scenario.claim(1).uid()? == uid, "the claim is gone");
 
-        // A person has the others fill another volume, and the roll goes on.
+        // An administrator requests a replacement volume, and the update continues.
         for pod in &before {
             scenario.hurts(&pod.name, 1);
         }
-        // It goes with its volume, and may then get the new configuration by itself.
+        // The pod is replaced with its volume, and possibly again for the new configuration.
         scenario.hurts(&brokers.pod_name(1), 2);
         let asks = || scenario.claim(1).ask_to_replace();
         scenario.step("replaced on request, and rolled", || emptied(scenario, 1, asks))
     })
 }
 
-/// What the answer to an eviction of broker 1 is; it must be a refusal.
+/// Tries to evict broker 1 and returns the expected rejection.
 fn evict(scenario: &Scenario<'_>) -> Result<String> {
     let (namespace, pod) = (scenario.namespace.name(), scenario.brokers.pod_name(1));
     let path = format!("/api/v1/namespaces/{namespace}/pods/{pod}/eviction");

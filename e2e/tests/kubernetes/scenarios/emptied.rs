@@ -1,9 +1,9 @@
-//! What must hold of a broker whose volume is replaced by an empty one.
+//! Checks for volume replacement.
 
 use anyhow::{Result, ensure};
 use e2e::scenario::Scenario;
 
-/// Lets it happen, and waits until the broker has another volume and everything that it had on the old one.
+/// Triggers a replacement and waits until the new volume has all of the broker's data.
 pub(super) fn emptied(
     scenario: &Scenario<'_>,
     id: i32,

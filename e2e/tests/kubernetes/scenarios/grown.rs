@@ -1,5 +1,5 @@
-//! Promise: a cluster that began with one broker grows to three while its topics are written and its groups keep their
-//! offsets; then the volume of its first broker can be replaced, and brokers can go with their volumes.
+//! A single-broker cluster scales to three under load, keeping group offsets. Its first volume can
+//! then be replaced, and brokers can be removed with their volumes.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::operator;
 const DEADLINE: Duration = Duration::from_secs(240);
 const GROUP: &str = "readers";
 const READ: &str = "100";
-/// What the load is written to, with a copy on each broker from now on.
+/// The load topic, now replicated to every broker.
 const COPIES: &str = "apiVersion: vltava.dev/v1alpha1\n\
     kind: Topic\n\
     metadata: {name: checked}\n\
@@ -42,7 +42,7 @@ fn one_broker_becomes_three_and_its_first_volume_is_replaced() -> Result<()> {
             copied(scenario, "checked")
         })?;
 
-        // With its volume, and perhaps before that, so that it looks for the others when it comes back.
+        // Restarts for the replacement, and possibly before it, to rediscover its peers afterwards.
         scenario.hurts(&first, 2);
         let cluster_id = cluster_id(scenario)?;
         let asks = || scenario.claim(0).ask_to_replace();
@@ -50,7 +50,7 @@ fn one_broker_becomes_three_and_its_first_volume_is_replaced() -> Result<()> {
         ensure!(cluster_id == self::cluster_id(scenario)?, "it is another cluster");
         ensure!(committed(scenario)? == offsets, "a group has lost its offsets: {offsets}");
 
-        // What an empty broker says of the others must not cost them their volumes.
+        // An empty broker's view of the cluster must not cause other volumes to be deleted.
         scenario.step("3 to 4", || {
             brokers.apply_with(4, &[], &[], &[DELETE])?;
             brokers.wait_until_ready(4)
@@ -82,7 +82,7 @@ fn committed(scenario: &Scenario<'_>) -> Result<String> {
     wait::until("the group's offsets", DEADLINE, || {
         let pod = scenario.brokers.pod_name(0);
         let described = vltava(scenario, &pod, &["group", "describe", GROUP])?;
-        // Lag and end move on with the load.
+        // Lag and end offsets change with the load.
         let lines = described.lines().filter(|line| line.starts_with("checked"));
         let mut offsets: Vec<String> = lines
             .map(|line| line.split_whitespace().take(3).collect::<Vec<_>>().join(" "))

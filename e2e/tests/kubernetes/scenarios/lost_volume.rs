@@ -1,5 +1,5 @@
-//! Promise: a broker's volume is replaced by an empty one, because a person asks or because it is gone, and filled from the
-//! other brokers; also when the operator dies at every step of that.
+//! A volume is replaced on request or after loss and refilled from other brokers, even if the
+//! operator crashes at every step.
 
 use anyhow::Result;
 use e2e::scenario::Scenario;
@@ -8,7 +8,7 @@ use super::emptied::emptied;
 use crate::operator;
 use crate::operator::fail_points::FailPoints;
 
-/// All steps of a replacement: the broker's vote goes, then its volume, then it gets its vote again.
+/// Replacement steps: remove the voter, replace the volume, add the voter again.
 const STEPS: [&str; 9] = [
     "add-voter-after",
     "add-voter-before",
@@ -32,7 +32,7 @@ fn a_volume_is_replaced_on_request_and_by_policy() -> Result<()> {
         let asks = || scenario.claim(1).ask_to_replace();
         scenario.step("replaced on request", || emptied(scenario, 1, asks))?;
 
-        // Killed with its disk, and once more by the operator: the pod that waits for the lost volume goes with its claim.
+        // Killed once with its disk, and again when the operator deletes the lost claim.
         scenario.hurts(&brokers.pod_name(2), 2);
         scenario.step("a volume is lost", || scenario.claim(2).lose())?;
         let message = scenario.step("the status explains what to do", || {

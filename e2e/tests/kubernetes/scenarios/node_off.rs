@@ -1,5 +1,5 @@
-//! Promise: a node may lose its power, the leading operator with it. The others serve on; when it is back its brokers are
-//! too, and nobody need help.
+//! The cluster keeps serving when the leading operator's node loses power, and recovers
+//! automatically.
 
 use std::time::Duration;
 

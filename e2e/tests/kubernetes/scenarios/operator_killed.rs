@@ -1,4 +1,4 @@
-//! Promise: the operator may die at every step of removing brokers, and the next one goes on from there.
+//! A scale-down completes even if the operator crashes at every step.
 
 use anyhow::{Result, ensure};
 use e2e::scenario::Scenario;
@@ -6,7 +6,7 @@ use e2e::scenario::Scenario;
 use crate::operator;
 use crate::operator::fail_points::FailPoints;
 
-/// All steps of a scale-down that gives a vote and takes one. An operator dies once at each.
+/// The steps of a scale-down that adds and removes a voter. The operator crashes once at each.
 const STEPS: [&str; 14] = [
     "add-voter-after",
     "add-voter-before",

@@ -1,4 +1,4 @@
-//! Promise: one broker's pod after the other may be killed, long before the cluster has got over the last one.
+//! The cluster tolerates broker kills that come faster than it can recover.
 
 use std::time::{Duration, Instant};
 

@@ -1,5 +1,5 @@
-//! Promise: a Rebalance proposes moves and makes none before somebody approves them; then it makes these and no others, says
-//! how far it is, and the brokers have equal shares.
+//! A Rebalance waits for approval, executes only the proposed moves, reports progress and balances
+//! the brokers.
 
 use std::time::Duration;
 
@@ -13,9 +13,9 @@ use crate::operator;
 
 const DEADLINE: Duration = Duration::from_secs(240);
 const OBJECT: &str = "rebalance/even";
-/// Slow enough that the moves, of some tens of KiB, can be seen at work, and twice as fast as the load writes, or they never ended.
+/// Slow enough to observe moves of tens of KiB, and twice the load's rate so that they finish.
 const BANDWIDTH: &str = "32Ki";
-/// The broker that is emptied before.
+/// The broker that is drained beforehand.
 const EMPTY: i32 = 3;
 const BROKERS: [i32; 4] = [0, 1, 2, 3];
 
@@ -28,7 +28,7 @@ fn moves_are_proposed_approved_and_made() -> Result<()> {
         ensure!(before.share(EMPTY) == 0, "broker {EMPTY} is not empty: {before:?}");
         apply(scenario, false)?;
         let moves = scenario.step("a proposal", || proposed(scenario))?;
-        // Time to do what nobody has approved.
+        // Allow time for unapproved moves to show.
         std::thread::sleep(Duration::from_secs(5));
         ensure!(scenario.admin().placement()? == before, "moved without approval");
 
@@ -46,7 +46,7 @@ fn moves_are_proposed_approved_and_made() -> Result<()> {
     })
 }
 
-/// Moves everything off a broker that stays.
+/// Drains a broker without removing it.
 fn emptied(scenario: &Scenario<'_>) -> Result<()> {
     wait::until("an empty broker", DEADLINE, || {
         let answer = scenario.admin().post(&format!("/safety/evacuate?brokers={EMPTY}"))?;
@@ -83,7 +83,7 @@ fn proposed(scenario: &Scenario<'_>) -> Result<u64> {
     status["proposal"]["moves"].as_u64().context("no number of moves")
 }
 
-/// Waits until all moves are made; gives what was told to be left meanwhile.
+/// Waits for completion and returns the progress values observed.
 fn completed(scenario: &Scenario<'_>) -> Result<Vec<u64>> {
     let mut seen = Vec::new();
     wait::until("the end of the moves", DEADLINE, || {

@@ -1,5 +1,5 @@
-//! Promise: who renames a Topic the way GitOps tools do, by deleting one object and making another for the same topic, keeps the
-//! topic and its records, in whichever order the two come.
+//! Renaming a Topic by deleting and recreating the object, as GitOps tools do, keeps its records in
+//! either order.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ const DEADLINE: Duration = Duration::from_secs(120);
 #[test]
 fn a_topic_keeps_its_records_under_another_object() -> Result<()> {
     operator::installed()?;
-    // The load is written to this very topic all the time.
+    // The load writes to this topic throughout.
     Scenario::run("renamed", 3, |scenario| {
         apply(scenario, "first")?;
         let id = ready(scenario, "first")?;
@@ -58,7 +58,7 @@ fn gone(scenario: &Scenario<'_>, name: &str) -> Result<()> {
     })
 }
 
-/// Waits until the object is Ready, and gives Kafka's id of its topic.
+/// Waits until the object is Ready and returns its topic ID.
 fn ready(scenario: &Scenario<'_>, name: &str) -> Result<String> {
     let name = format!("topic/{name}");
     wait::until(&format!("{name} to be Ready"), DEADLINE, || {

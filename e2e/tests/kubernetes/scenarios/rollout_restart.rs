@@ -1,5 +1,5 @@
-//! Promise: `kubectl rollout restart` of all brokers' StatefulSets restarts one broker at a time, also when somebody does it again in the
-//! middle of that.
+//! `kubectl rollout restart` of all broker StatefulSets restarts one broker at a time, even if
+//! repeated midway.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ fn a_restart_of_all_stateful_sets_is_a_roll() -> Result<()> {
         scenario.at_most_away(1);
         let before = brokers.pods()?;
         for pod in &before {
-            // Those that have restarted when it is done again do so twice.
+            // Brokers that restarted before the second request restart twice.
             scenario.hurts(&pod.name, 2);
         }
         let selector = format!("vltava.dev/cluster={NAME}");

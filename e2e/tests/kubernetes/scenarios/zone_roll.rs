@@ -1,4 +1,4 @@
-//! Promise: with `maxUnavailable` above 1 a roll restarts brokers of one zone together, and never two zones at once.
+//! With `maxUnavailable` above 1, a rolling update restarts brokers together only within one zone.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ const TOGETHER: usize = 2;
 #[test]
 fn brokers_of_a_zone_roll_together() -> Result<()> {
     operator::installed()?;
-    // The workers are in two zones: with a third one a partition has a replica in each, and one zone may be away.
+    // Add a third zone, so that partitions have one replica per zone and tolerate a zone outage.
     let _third = ThirdZone::open("c")?;
     Scenario::run("zone-roll", BROKERS, |scenario| {
         let brokers = &scenario.brokers;

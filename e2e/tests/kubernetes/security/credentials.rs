@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::{DEADLINE, NAME};
 
-/// Both passwords work during the overlap, and the old one is refused after it.
+/// Both passwords work during the overlap, after which the old one is rejected.
 pub(super) fn rotate_password(
     namespace: &Namespace,
     name: &str,
@@ -56,7 +56,7 @@ fn authority(namespace: &Namespace) -> Result<Value> {
     Ok(namespace.object(&format!("cluster/{NAME}"))?["status"]["security"]["authority"].take())
 }
 
-/// Asks by an annotation, and waits until a User's Secret has one certificate to trust, which is another one than before.
+/// Sets the annotation and waits until a User's Secret trusts only a new CA certificate.
 fn request(namespace: &Namespace, verb: &str) -> Result<Value> {
     let (begun, user) = (Instant::now(), User::of(namespace, "certified"));
     let before = user.secret("ca.crt")?;

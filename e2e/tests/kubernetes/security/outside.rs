@@ -87,7 +87,7 @@ impl<'a> Outside<'a> {
         Ok(())
     }
 
-    /// kcat with a file of host names of its own.
+    /// Runs kcat with a custom hosts file.
     fn kcat(&self, arguments: &[&str], input: &str) -> Result<String> {
         let mut command = Command::new("unshare");
         command.args([

@@ -1,4 +1,4 @@
-//! Looks for the content of all Secrets in everything else that can be read, the operator's log at its finest level included.
+//! Scans all other readable data, including the operator's trace log, for Secret values.
 
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -15,7 +15,7 @@ const ALL_KEYS: &str = r#"go-template={{range .items}}{{$name := .metadata.name}
 {{base64decode $value}}{{end}}{{end}}"#;
 
 pub(super) struct Scan {
-    /// Secret text → where it is from.
+    /// Maps each secret value to its origin.
     secrets: BTreeMap<String, String>,
     output: String,
     operator_log: Server,
@@ -38,7 +38,7 @@ impl Scan {
         Ok(Self { secrets: BTreeMap::new(), output: String::new(), operator_log, _folder: folder })
     }
 
-    /// Passwords, and a line of each private key that has no public part.
+    /// Records passwords, and from each private key a line without public material.
     pub(super) fn note_secrets(&mut self, namespace: &Namespace) -> Result<()> {
         for entry in namespace.kubectl(&["get", "secrets", "--output", ALL_KEYS], "")?.split('§') {
             let mut lines = entry.lines();

@@ -12,7 +12,7 @@ use serde_json::Value;
 pub(super) const DEADLINE: Duration = Duration::from_secs(120);
 pub(super) const NAME: &str = "word-count";
 pub(super) const OBJECT: &str = "streamsapp/word-count";
-/// Of `lines`, and of the repartition topic.
+/// Tasks for `lines` and the repartition topic.
 pub(super) const TASKS: usize = 2 * 4;
 
 const PLATFORM: &str = "
@@ -37,7 +37,7 @@ pub(super) fn yaml() -> Result<String> {
     Ok(std::fs::read_to_string(repository("examples/wordcount/app.yaml"))?)
 }
 
-/// [`yaml`] with one text in the place of another.
+/// Returns [`yaml`] with `old` replaced by `new`.
 pub(super) fn edited(old: &str, new: &str) -> Result<String> {
     let yaml = yaml()?;
     ensure!(yaml.contains(old), "examples/wordcount/app.yaml has no `{old}`");
@@ -64,7 +64,7 @@ fn at_broker(namespace: &Namespace, arguments: &[&str], input: &str) -> Result<S
     namespace.kubectl(&[&["exec", "-i", "demo-0-0", "--", "/vltava"], arguments].concat(), input)
 }
 
-/// Writes each word as a line that is its own key, so that all partitions get some.
+/// Produces each word with itself as the key, to cover all partitions.
 pub(super) fn produce<'a>(
     namespace: &Namespace,
     words: impl IntoIterator<Item = &'a str>,

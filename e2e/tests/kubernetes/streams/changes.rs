@@ -1,6 +1,7 @@
-//! Promise: under load an app with state is scaled, loses a node, is edited and gets other resources, and its counts are exact.
+//! A stateful app's counts stay exact under load through scaling, a node drain, an edit and a
+//! resource change.
 //!
-//! The volumes of this cluster are folders of a node: a drained worker waits, Pending, until its node is back.
+//! Volumes here are node-local, so a drained worker stays Pending until its node returns.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -14,10 +15,10 @@ use super::app::{self, DEADLINE, NAME, OBJECT, TASKS};
 use crate::node_drain::Uncordon;
 use crate::operator;
 
-/// So many words are written once in each pause.
+/// Distinct words written per round.
 const WORDS: usize = 200;
 const PAUSE: Duration = Duration::from_secs(1);
-/// The load ends by itself after so many pauses, also if the test panics.
+/// Bounds the load in case the test panics.
 const MAX_ROUNDS: u64 = 1_200;
 
 #[test]
@@ -33,7 +34,7 @@ fn counts_are_exact_after_scaling_a_drain_an_edit_and_an_upgrade() -> Result<()>
             is_over.store(true, Ordering::Relaxed);
             changed.and(load.join().map_err(|_| anyhow!("the load has panicked"))?)
         })?;
-        // Only the edited app leaves the first one out.
+        // Only the edited app filters out the first word.
         app::produce(namespace, ["noise", "last"])?;
         let mut expected: Counts = words.into_iter().map(|word| (word, rounds)).collect();
         expected.insert("last".to_owned(), 1);
@@ -106,7 +107,7 @@ fn drain(node: &str) -> Result<()> {
     Ok(())
 }
 
-/// Makes a change, and waits until both workers are other pods.
+/// Applies a change and waits until both worker pods are replaced.
 fn replace_workers(namespace: &Namespace, change: impl Fn() -> Result<String>) -> Result<()> {
     let before = namespace.pods("streams")?;
     change()?;
@@ -118,7 +119,7 @@ fn replace_workers(namespace: &Namespace, change: impl Fn() -> Result<String>) -
     })
 }
 
-/// Kubernetes begins with the last pod. Times in RFC 3339 and UTC are ordered as texts.
+/// Kubernetes replaces the last pod first. UTC RFC 3339 timestamps sort lexically.
 fn were_replaced_in_turn(namespace: &Namespace) -> Result<()> {
     let started = wait::until("worker 1 to be shown as running", DEADLINE, || {
         field(namespace, 1, "/status/containerStatuses/0/state/running/startedAt")

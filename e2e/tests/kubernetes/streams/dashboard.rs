@@ -1,4 +1,5 @@
-//! Promise: `examples/dashboard` runs on Kubernetes unchanged, and its Service answers for the partitions of both workers.
+//! `examples/dashboard` runs unchanged on Kubernetes, and its Service covers both workers'
+//! partitions.
 
 use std::process::Command;
 
@@ -11,7 +12,7 @@ use e2e::vltava::{self, Server};
 use super::app;
 use crate::operator;
 
-/// Of `orders`, and of the two repartition topics.
+/// Tasks for `orders` and the two repartition topics.
 const TASKS: usize = 3 * 4;
 const USER: &str = "\
 apiVersion: vltava.dev/v1alpha1

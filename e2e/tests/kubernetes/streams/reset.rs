@@ -1,4 +1,5 @@
-//! Promise: an edit that the state cannot survive stops no worker; with a reset it runs, on all input, and the reset is done once.
+//! A state-incompatible edit stops no worker. After a reset, which runs once, it reprocesses all
+//! input.
 
 use anyhow::{Result, ensure};
 use e2e::kubectl::Namespace;
@@ -8,12 +9,12 @@ use e2e::wait;
 use super::app::{self, DEADLINE, OBJECT};
 use crate::operator;
 
-/// In the place of the count: a store of the same name with another type, and results that are ten times the counts.
+/// Replaces the count with a same-named store of another type that yields ten times the counts.
 const TENFOLD: &str = "aggregate: {init: '0.0', add: agg + 10.0}
         - {name: whole, mapValues: {value: int(value)}}";
 
 #[test]
-fn a_refused_edit_runs_after_a_reset() -> Result<()> {
+fn rejected_edit_runs_after_reset() -> Result<()> {
     operator::installed()?;
     Namespace::run("app-reset", |namespace| {
         let add = |count: u64| {

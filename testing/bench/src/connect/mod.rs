@@ -1,4 +1,5 @@
-//! What it costs a Connect worker to copy the lines of a file into a topic, and from there into another file. Both workers use our broker.
+//! Cost of copying lines from a file to a topic and on to another file. Both workers use our
+//! broker.
 
 pub(crate) mod connectors;
 pub(crate) mod jdbc;
@@ -17,18 +18,18 @@ use self::worker::Worker;
 use crate::figures::Figures;
 use crate::wire::Wire;
 
-/// Lines of a counted run, before `--shrink`.
+/// Lines per measured run, before `--shrink`.
 pub(crate) const LINES: u64 = 3_000_000;
-/// Of each line, with its end.
+/// Line length, including the newline.
 pub(crate) const LINE_BYTES: usize = 100;
-/// An uncounted run comes first, with this share of the lines.
+/// Divisor of the line count for the warm-up run.
 const WARM_UP_SHARE: u64 = 3;
 const JSON_CONVERTER: &str = "org.apache.kafka.connect.json.JsonConverter";
 const TIMEOUT: Duration = Duration::from_secs(600);
-/// How long a worker is left alone before its memory counts as that of an idle one.
+/// Delay before measuring idle memory.
 const IDLE: Duration = Duration::from_secs(2);
 
-/// How values are written: a name, and the keys that source and sink get.
+/// A value format and its connector settings.
 struct Format {
     name: &'static str,
     converter: &'static str,
@@ -41,7 +42,7 @@ const FORMATS: [Format; 2] = [
     Format { name: "JSON with schemas", converter: "json.JsonConverter", is_struct: true },
 ];
 
-/// Starts a worker by `command` and has it copy so many lines in each format; lines go into `figures`.
+/// Starts a worker with `command`, copies lines in each format and adds the results to `figures`.
 pub(crate) fn measure(
     command: Command,
     (folder, bootstrap): (&Path, &str),
@@ -96,14 +97,14 @@ fn copy(
     Ok([read, written])
 }
 
-/// Of one partition.
+/// Creates a single-partition topic.
 fn create_topic(wire: &mut Wire, topic: &str) -> Result<()> {
     let code = wire.create_with(topic, 1, &[])?;
     ensure!(code == 0, "the topic {topic} is rejected: error {code}");
     Ok(())
 }
 
-/// Fails unless the topic has exactly so many.
+/// Fails unless the topic has exactly `records` records.
 fn has_records(wire: &mut Wire, topic: &str, records: u64) -> Result<()> {
     let end = wire.end_offset(topic)?;
     ensure!(u64::try_from(end) == Ok(records), "the topic {topic} has {end} of {records} records");

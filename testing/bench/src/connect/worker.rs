@@ -22,12 +22,13 @@ const SETTINGS: &str = "plugin.discovery=service_load\n\
 pub(super) struct Worker {
     /// One process, for its CPU time and memory.
     pub(super) process: Cluster,
-    /// From its start to the first answer of `/health` that says healthy.
+    /// Time from start until `/health` first succeeds.
     pub(super) ready_after: Duration,
 }
 
 impl Worker {
-    /// Runs `command` in `folder`, with a file of properties as its last argument. `more` are further lines of that file.
+    /// Runs `command` in `folder`, with a file of properties as its last argument. `more` are
+    /// further lines of that file.
     pub(super) fn start(
         mut command: Command,
         folder: &Path,
@@ -49,7 +50,7 @@ impl Worker {
         Ok(Self { process, ready_after: started.elapsed() })
     }
 
-    /// Runs a connector until `is_done` says so; gives the worker's CPU seconds meanwhile.
+    /// Runs a connector until `is_done` succeeds, and returns the worker's CPU seconds.
     pub(super) fn run(
         &self,
         (name, config): (&str, &Value),

@@ -1,4 +1,4 @@
-//! What connections cost that are idle, that come all at once, or that do not finish their request.
+//! Cost of idle connections, connection storms and incomplete requests.
 
 mod storm;
 mod unfinished;
@@ -17,15 +17,16 @@ use crate::listeners::{Access, Listeners};
 use crate::server::{Cluster, Plan};
 
 const IDLE: u64 = 10_000;
-/// Our default. Kafka has no limit by default, and the unfinished requests are larger than its heap.
+/// Our default. Kafka has no limit by default, and the unfinished requests are larger than its
+/// heap.
 const REQUEST_BUDGET: &str = "268435456";
-/// Until what the start or the last connection has set off is over.
+/// Settling time after startup or the last connection.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Each gets a new broker: a process keeps memory that it has freed.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Case {
-    /// With the storm afterwards.
+    /// Followed by the connection storm.
     IdlePlain,
     IdleTls,
     Unfinished,
@@ -47,7 +48,7 @@ pub(crate) fn plan(listeners: &Listeners) -> Plan {
     listeners.plan(&[("queued.max.request.bytes", REQUEST_BUDGET)])
 }
 
-/// What the section says above its table.
+/// Returns the section's introduction.
 pub(crate) fn text() -> String {
     format!(
         "Each memory measurement uses a new broker (the JVM is not warmed up) and excludes \

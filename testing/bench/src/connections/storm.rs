@@ -1,4 +1,4 @@
-//! The time of a request on an established connection while other clients reconnect as fast as they can.
+//! Request latency on an established connection during a reconnect storm.
 
 use std::time::{Duration, Instant};
 
@@ -12,7 +12,7 @@ pub(super) const CLIENTS: u64 = 200;
 const WARM_UP: Duration = Duration::from_secs(3);
 const CALM: Duration = Duration::from_secs(2);
 const STORM: Duration = Duration::from_secs(5);
-/// From an answer to the next request.
+/// Delay between a response and the next request.
 const INTERVAL: Duration = Duration::from_millis(1);
 
 pub(super) fn measure(stage: &mut Stage<'_>, crowd: &Crowd) -> Result<()> {
@@ -45,14 +45,14 @@ fn during_storm(
     duration: Duration,
 ) -> Result<(Vec<Duration>, usize)> {
     let (crowd, clients) = (crowd.clone(), stage.shrunk(CLIENTS));
-    // On other threads than this one, whose requests would else wait for the clients' handshakes.
+    // Use other threads so that handshakes do not delay the measured requests.
     let storm =
         stage.runtime.spawn(async move { crowd.reconnect(clients, duration, usize::MAX).await });
     let times = request_times(wire, duration)?;
     Ok((times, stage.runtime.block_on(storm)??))
 }
 
-/// Sorted, and at least one.
+/// Returns a sorted, non-empty list of latencies.
 fn request_times(wire: &mut Wire, duration: Duration) -> Result<Vec<Duration>> {
     let (mut times, began) = (Vec::new(), Instant::now());
     while times.is_empty() || began.elapsed() < duration {

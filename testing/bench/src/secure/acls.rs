@@ -48,7 +48,8 @@ impl Shape {
         }
     }
 
-    /// Mean seconds of a decision. All ACLs are asked for in a random order, so that the processor's caches do not hold just one.
+    /// Mean seconds of a decision. All ACLs are asked for in a random order, so that the
+    /// processor's caches do not hold just one.
     pub(super) fn seconds_of_decision(self) -> Result<f64> {
         let mut questions: Vec<_> = (0..COUNT).map(|number| self.acl(number)).collect();
         let index: AclIndex = questions.iter().map(|(acl, _)| acl.clone()).collect();

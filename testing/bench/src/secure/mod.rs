@@ -1,4 +1,5 @@
-//! What TLS, a login and ACLs cost, each beside the setting without it, on the listeners of one broker.
+//! What TLS, a login and ACLs cost, each beside the setting without it, on the listeners of one
+//! broker.
 
 mod acls;
 mod costs;
@@ -33,7 +34,8 @@ const CONNECTING: Duration = Duration::from_secs(3);
 const MAX_CONNECTIONS: usize = 1_000;
 const TOPIC_AUTHORIZATION_FAILED: i16 = 29;
 
-/// An authorizer holds for all listeners, so the clients of the settings without ACLs are super users.
+/// An authorizer holds for all listeners, so the clients of the settings without ACLs are super
+/// users.
 pub(crate) fn plan(listeners: &Listeners) -> Plan {
     listeners.plan(&[
         ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
@@ -72,7 +74,8 @@ pub(crate) fn measure(
     Ok(())
 }
 
-/// A row that is held to a rate has too few requests for a JVM to compile their path: it runs freely, with more of them.
+/// A row that is held to a rate has too few requests for a JVM to compile their path: it runs
+/// freely, with more of them.
 fn warm_up(row: &Row) -> Row {
     match row.load {
         Load::Produce { settings, throughput: 1.. } => Row {

@@ -1,4 +1,5 @@
-//! Whether two topics have the same results, whatever their order and that of the fields of JSON objects.
+//! Whether two topics have the same results, whatever their order and that of the fields of JSON
+//! objects.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};

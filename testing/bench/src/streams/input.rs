@@ -1,4 +1,5 @@
-//! Records that are the same in every run, but for when they begin. Each topic's timestamps never go back.
+//! Records that are the same in every run, but for when they begin. Each topic's timestamps never
+//! go back.
 
 use bytes::Bytes;
 use fastrand::Rng;
@@ -81,7 +82,8 @@ fn line(rng: &mut Rng, _: u64) -> Simple {
     ("lines", None, (0..WORDS_A_LINE).map(word).collect::<Vec<_>>().join(" "))
 }
 
-/// One record in ten is a new user, until there are all. Clicks are those of users from an earlier millisecond.
+/// One record in ten is a new user, until there are all. Clicks are those of users from an earlier
+/// millisecond.
 fn user_or_click(rng: &mut Rng, number: u64) -> Simple {
     let earlier = (number / PER_MS).min(USERS);
     if earlier == 0 || (number.is_multiple_of(PER_MS) && earlier < USERS) {

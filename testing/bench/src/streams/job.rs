@@ -38,7 +38,8 @@ impl Guarantee {
         }
     }
 
-    /// With transactions, both systems' default. Without, their default of 30 s is longer than a run.
+    /// With transactions, both systems' default. Without, their default of 30 s is longer than a
+    /// run.
     pub(super) fn commit_interval_ms(self) -> u64 {
         match self {
             Self::AtLeastOnce => 1_000,

@@ -1,4 +1,5 @@
-//! How long a bid takes from our producer through the broker, Nexmark's q1 and the broker again to our consumer.
+//! How long a bid takes from our producer through the broker, Nexmark's q1 and the broker again to
+//! our consumer.
 
 use std::time::{Duration, Instant};
 
@@ -78,7 +79,8 @@ fn under_load(topics: &Topics, job: &Job, rate: f64) -> Result<Latency> {
     Ok(Latency { rate: records as f64 / took.as_secs_f64(), p50_ms, p99_ms })
 }
 
-/// A record's key is the microsecond at which it was due, rounded up to a tick. So it counts if the producer falls behind.
+/// A record's key is the microsecond at which it was due, rounded up to a tick. So it counts if the
+/// producer falls behind.
 async fn send(
     producer: &Producer,
     records: impl Iterator<Item = ProducerRecord>,

@@ -1,4 +1,5 @@
-//! Our Streams worker beside Kafka Streams: the same apps, on the same topics of one Vltava broker, one after the other.
+//! Our Streams worker beside Kafka Streams: the same apps, on the same topics of one Vltava broker,
+//! one after the other.
 //!
 //! | file | what it holds |
 //! |---|---|

@@ -9,7 +9,8 @@ use anyhow::{Context, Result, ensure};
 use super::job::{Job, System};
 
 const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/drivers/streams");
-/// Writes its process id to the file `$0` and becomes the worker, which so is known also as the child of a profiler.
+/// Writes its process id to the file `$0` and becomes the worker, which so is known also as the
+/// child of a profiler.
 const NOTE_PID: &str = r#"echo $$ > "$0" && exec "$@""#;
 
 #[derive(Debug)]

@@ -1,4 +1,5 @@
-//! What it costs a worker without state to read a table from its changelog. Both systems read the same topic.
+//! What it costs a worker without state to read a table from its changelog. Both systems read the
+//! same topic.
 
 use std::time::{Duration, Instant};
 

@@ -9,7 +9,8 @@ pub(super) struct Row {
     /// What both workers know it by.
     pub(super) app: &'static str,
     pub(super) input: Input,
-    /// How many are generated: enough for 2 CPU seconds of a warm Kafka Streams. Rows with the same input and number share topics.
+    /// How many are generated: enough for 2 CPU seconds of a warm Kafka Streams. Rows with the same
+    /// input and number share topics.
     pub(super) records: u64,
     /// The topics of the input that it reads.
     pub(super) reads: &'static [&'static str],

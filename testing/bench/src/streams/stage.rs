@@ -78,7 +78,8 @@ impl<'a> Stage<'a> {
         Ok(Job { app, guarantee, id, input, output, bootstrap, folder, kafka_settings: "" })
     }
 
-    /// Starts the job, gives `watch` its worker and a sample from before the start, stops the job and deletes its state.
+    /// Starts the job, gives `watch` its worker and a sample from before the start, stops the job
+    /// and deletes its state.
     pub(super) fn run<T>(
         &mut self,
         system: System,

@@ -1,4 +1,5 @@
-//! What it costs a worker to process topics that are full, from its first record until it has committed the last.
+//! What it costs a worker to process topics that are full, from its first record until it has
+//! committed the last.
 
 use std::time::{Duration, Instant};
 
@@ -18,7 +19,8 @@ pub(super) const FIRST_WARM_UP: Duration = Duration::from_secs(15);
 /// Answering costs the worker CPU time, so it is seldom asked.
 const STATUS_EVERY: Duration = Duration::from_secs(1);
 
-/// A system's figures get into the report unless it has failed, or its results differ from those of the first.
+/// A system's figures get into the report unless it has failed, or its results differ from those of
+/// the first.
 pub(super) fn measure(
     stage: &mut Stage<'_>,
     row: &Row,
@@ -88,7 +90,8 @@ fn inputs(row: &Row, job: &Job) -> Vec<String> {
     row.reads.iter().map(|topic| format!("{}-{topic}", job.input)).collect()
 }
 
-/// A sample from when the group had committed all of its input and its repartition topics; none if that is not so by `deadline`.
+/// A sample from when the group had committed all of its input and its repartition topics; none if
+/// that is not so by `deadline`.
 fn finished(
     topics: &Topics,
     worker: &Worker,
@@ -99,7 +102,8 @@ fn finished(
     read.retain(|topic| topic.ends_with("-repartition"));
     read.extend(inputs(row, job));
     let mut asked = Instant::now();
-    // The ends must be the same at two looks: a transaction's markers are not written at one moment.
+    // The ends must be the same at two looks: a transaction's markers are not written at one
+    // moment.
     let mut first_look: Option<(Offsets, Sample)> = None;
     while Instant::now() < deadline {
         let (committed, ends) = (topics.committed(&job.id)?, topics.ends(&read)?);

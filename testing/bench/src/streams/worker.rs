@@ -97,7 +97,8 @@ impl Worker {
         Ok(status)
     }
 
-    /// Waits until the status is as wanted; gives the last sample from before it was, which may be `first`.
+    /// Waits until the status is as wanted; gives the last sample from before it was, which may be
+    /// `first`.
     pub(super) fn until(
         &self,
         first: Sample,
@@ -122,7 +123,8 @@ impl Worker {
         self.until(started, (START_TIMEOUT, START_POLL), |s| s.is_running() || s.processed > 0)
     }
 
-    /// Without the CPU time of a JVM's compilers, which a process that has run for long no longer spends.
+    /// Without the CPU time of a JVM's compilers, which a process that has run for long no longer
+    /// spends.
     pub(super) fn sample(&self) -> Result<Sample> {
         let mut cpu_seconds = server::cpu_seconds_of(self.pid)?;
         for thread in std::fs::read_dir(format!("/proc/{}/task", self.pid))? {

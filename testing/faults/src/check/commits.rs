@@ -42,7 +42,8 @@ fn one_consumer(consumer: &Client, verdict: &mut Verdict) {
     }
 }
 
-/// Who is given a partition goes on at least where the group was told that it stands; so it is at the end.
+/// Who is given a partition goes on at least where the group was told that it stands; so it is at
+/// the end.
 fn across_assignments(history: &History, verdict: &mut Verdict) {
     let mut commits: BTreeMap<Partition, Vec<(Time, Offset)>> = BTreeMap::new();
     for (time, event) in history.consumers.iter().flat_map(|consumer| &consumer.events) {

@@ -1,4 +1,5 @@
-//! Each record of the load is copied by one transaction, and by the time that the group's offsets say so.
+//! Each record of the load is copied by one transaction, and by the time that the group's offsets
+//! say so.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +9,8 @@ use crate::cluster::PARTITIONS;
 use crate::copies::Ranges;
 use crate::history::{Client, Event, History, Offset, Partition, TransactionEnd, Value};
 
-/// One transaction goes on where another one ended, and the group's offsets are where the last one ended.
+/// One transaction goes on where another one ended, and the group's offsets are where the last one
+/// ended.
 pub(super) fn check(facts: &Facts, found: &BTreeMap<&Value, &Ranges>, verdict: &mut Verdict) {
     let mut copied: BTreeMap<Partition, Vec<(Offset, Offset, &Value)>> = BTreeMap::new();
     for (transaction, ranges) in found {
@@ -75,7 +77,8 @@ fn committed(reader: &Client) -> impl Iterator<Item = (Partition, Offset)> {
     })
 }
 
-/// How many partitions of the load have acknowledged records that no copier has committed a copy of yet.
+/// How many partitions of the load have acknowledged records that no copier has committed a copy of
+/// yet.
 pub(crate) fn uncopied(history: &History) -> usize {
     let mut copied: BTreeMap<Partition, Offset> = BTreeMap::new();
     for (_, end, ranges) in history.copiers.iter().flat_map(transactions) {

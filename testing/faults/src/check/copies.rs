@@ -1,4 +1,5 @@
-//! What copiers wrote in transactions: all of a committed one is there, and nothing of an aborted one was ever read.
+//! What copiers wrote in transactions: all of a committed one is there, and nothing of an aborted
+//! one was ever read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -89,7 +90,8 @@ fn inconsistent(history: &History, verdict: &mut Verdict) {
     }
 }
 
-/// Of each committed transaction all records are there, and once. Gives what each transaction that is there has copied.
+/// Of each committed transaction all records are there, and once. Gives what each transaction that
+/// is there has copied.
 fn whole<'a>(
     history: &'a History,
     ends: &Ends,

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use crate::history::{Client, Event, Partition, Time, TransactionEnd};
 
-/// The longest such time of each producer, in nanoseconds, over all partitions. What was still unanswered when
-/// the load ended counts until it was answered: producers end by waiting for all of their records.
+/// The longest such time of each producer, in nanoseconds, over all partitions. What was still
+/// unanswered when the load ended counts until it was answered: producers end by waiting for all of
+/// their records.
 pub(super) fn longest(producers: &[Client]) -> BTreeMap<String, u64> {
     producers.iter().map(|producer| (producer.name.clone(), of_one(producer))).collect()
 }

@@ -1,4 +1,5 @@
-//! The compacted topic at the end: each key has the value of the last committed transaction, or acknowledged write, of it.
+//! The compacted topic at the end: each key has the value of the last committed transaction, or
+//! acknowledged write, of it.
 
 use std::collections::BTreeMap;
 

@@ -1,12 +1,15 @@
 //! The rules, after those of Jepsen's Kafka workload: pure functions of what clients did and saw.
 //!
-//! - an acknowledged record is in the log at the end, at the offset that its producer was told ([`log`]);
-//! - no value is there twice, and each producer's values are in its order in each partition ([`log`]);
+//! - an acknowledged record is in the log at the end, at the offset that its producer was told
+//!   ([`log`]);
+//! - no value is there twice, and each producer's values are in its order in each partition
+//!   ([`log`]);
 //! - one value per partition and offset, whoever reads it and whenever ([`log`]);
 //! - a consumer's offsets only rise while it keeps a partition, and leave nothing out ([`polls`]);
 //! - a group's committed offsets never pass what was read, and never go back ([`commits`]);
 //! - the group has seen every acknowledged record ([`polls`]);
-//! - a committed transaction is there as a whole, and nothing of an aborted one was ever read ([`copies`]);
+//! - a committed transaction is there as a whole, and nothing of an aborted one was ever read
+//!   ([`copies`]);
 //! - transactions copy each record once, as the offsets say that they commit ([`copied_once`]);
 //! - a compacted topic has the last value of each key ([`latest`]);
 //! - how long nobody acknowledged anything is measured, not judged ([`gaps`]).
@@ -78,7 +81,8 @@ impl Rule {
 pub(crate) struct Verdict {
     pub(crate) attempted: usize,
     pub(crate) acknowledged: usize,
-    /// Records that are there twice because a client sent them again with a new producer epoch, which no broker can know.
+    /// Records that are there twice because a client sent them again with a new producer epoch,
+    /// which no broker can know.
     pub(crate) sent_again: usize,
     /// Committed ones.
     pub(crate) transactions: usize,
@@ -191,8 +195,8 @@ fn sent_again(producer: &Client) -> BTreeSet<Value> {
     again.into_iter().map(value).collect()
 }
 
-/// The values that were acknowledged, and those that consumers have read: the group is done when it has
-/// read them all.
+/// The values that were acknowledged, and those that consumers have read: the group is done when it
+/// has read them all.
 pub(crate) fn unseen(history: &History) -> usize {
     let seen: BTreeSet<&Value> =
         history.consumers.iter().flat_map(reads).map(|(_, _, value)| value).collect();

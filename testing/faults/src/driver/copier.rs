@@ -1,4 +1,5 @@
-//! A copier: it reads the load, and writes copies of it and the group's offsets in the same transactions.
+//! A copier: it reads the load, and writes copies of it and the group's offsets in the same
+//! transactions.
 
 use std::collections::BTreeMap;
 use std::future::Future;

@@ -1,4 +1,5 @@
-//! The load by the crate `client`: the harness runs itself in the clients' namespace, once for each part.
+//! The load by the crate `client`: the harness runs itself in the clients' namespace, once for each
+//! part.
 
 mod copier;
 mod overwriter;
@@ -80,7 +81,8 @@ fn end_of_input() -> CancellationToken {
     ended
 }
 
-/// Writes a line for the checker, with the time since the first one: nobody compares it with another process's.
+/// Writes a line for the checker, with the time since the first one: nobody compares it with
+/// another process's.
 fn line(fields: &[&dyn Display]) {
     static FIRST: LazyLock<Instant> = LazyLock::new(Instant::now);
     let mut text = String::new();

@@ -1,4 +1,5 @@
-//! Writes to the compacted topic: a copier in its transactions, and an overwriter without any, for clusters that have none.
+//! Writes to the compacted topic: a copier in its transactions, and an overwriter without any, for
+//! clusters that have none.
 
 use anyhow::Result;
 use client::{Client, Producer, ProducerConfig, ProducerRecord};

@@ -15,7 +15,8 @@ use crate::cluster::{PARTITIONS, TOPIC};
 use crate::copies::{COPIERS, COPIES, COPIES_PARTITIONS, LATEST};
 use crate::load::READ_IDLE;
 
-/// Key of a record that is written to every partition behind all others: whoever has read it has read everything.
+/// Key of a record that is written to every partition behind all others: whoever has read it has
+/// read everything.
 const LAST: &str = "last";
 
 /// A reader of all partitions from their beginning.

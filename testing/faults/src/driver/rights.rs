@@ -1,4 +1,5 @@
-//! Creates and deletes users' ACLs and SCRAM credentials, one change at a time, and remembers what was acknowledged.
+//! Creates and deletes users' ACLs and SCRAM credentials, one change at a time, and remembers what
+//! was acknowledged.
 
 use std::time::Duration;
 
@@ -14,7 +15,8 @@ use super::{line, rights_check, trouble};
 pub(super) const HASH: Hash = Hash::Sha256;
 /// Between two changes.
 const PAUSE: Duration = Duration::from_millis(30);
-/// So many users are changed at a time; the older ones keep what they have, so that a loss is not written over.
+/// So many users are changed at a time; the older ones keep what they have, so that a loss is not
+/// written over.
 const IN_USE: usize = 10;
 /// One in so many changes begins a new user.
 const NEW_USER_EVERY: u8 = 6;
@@ -25,7 +27,8 @@ const LEAST_CHANGES: usize = 100;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Rights {
     pub(super) has_acl: bool,
-    /// Each password of a user has a number of iterations of its own, by which a description shows it.
+    /// Each password of a user has a number of iterations of its own, by which a description shows
+    /// it.
     pub(super) iterations: Option<u32>,
 }
 
@@ -33,7 +36,8 @@ pub(super) struct Rights {
 pub(super) struct User {
     pub(super) name: String,
     pub(super) acknowledged: Rights,
-    /// What a change without an answer would leave. It may be carried out at any time, so the user is not changed again.
+    /// What a change without an answer would leave. It may be carried out at any time, so the user
+    /// is not changed again.
     pub(super) unanswered: Option<Rights>,
     /// The iterations of every password that was sent.
     pub(super) passwords: Vec<u32>,

@@ -1,4 +1,5 @@
-//! The load: clients as processes of their own. Those of librdkafka and Java write and read one by one, ours in transactions.
+//! The load: clients as processes of their own. Those of librdkafka and Java write and read one by
+//! one, ours in transactions.
 
 mod drivers;
 mod process;
@@ -85,7 +86,8 @@ impl Load {
         Ok(load)
     }
 
-    /// Starts the clients with transactions, if there are any with this care, and waits until all clients work.
+    /// Starts the clients with transactions, if there are any with this care, and waits until all
+    /// clients work.
     pub(crate) fn start_transactions(&mut self, cluster: &Cluster, care: Care) -> Result<()> {
         let Some(follower) = care.follower() else { return self.wait_until_all_work() };
         for name in COPIER_NAMES {
@@ -147,8 +149,8 @@ impl Load {
         })
     }
 
-    /// Ends the producers, waits until the groups have read what was acknowledged (or do not get on), ends the others, and
-    /// reads everything.
+    /// Ends the producers, waits until the groups have read what was acknowledged (or do not get
+    /// on), ends the others, and reads everything.
     pub(crate) fn finish(mut self, cluster: &Cluster) -> Result<History> {
         Process::end_all(self.producers.iter_mut())?;
         let end = Instant::now() + READ_TIMEOUT;

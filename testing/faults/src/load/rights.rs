@@ -1,4 +1,5 @@
-//! The client that grants and revokes rights. It judges by itself, because only it can reach the brokers to log in.
+//! The client that grants and revokes rights. It judges by itself, because only it can reach the
+//! brokers to log in.
 
 use anyhow::{Context, Result};
 

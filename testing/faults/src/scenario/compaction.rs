@@ -1,5 +1,5 @@
-//! Faults in the middle of a compaction. Copiers write to a compacted topic all the time; the checker knows the last value of
-//! each of its keys.
+//! Faults in the middle of a compaction. Copiers write to a compacted topic all the time; the
+//! checker knows the last value of each of its keys.
 
 use std::path::Path;
 use std::time::{Duration, Instant};

@@ -1,5 +1,6 @@
-//! The scenarios, one file a family. Each is what happens to the brokers while the load runs; before it the cluster
-//! is whole and the load works, after it everything is put in order again ([`crate::run`]).
+//! The scenarios, one file a family. Each is what happens to the brokers while the load runs;
+//! before it the cluster is whole and the load works, after it everything is put in order again
+//! ([`crate::run`]).
 
 mod clock;
 mod compaction;

@@ -1,4 +1,5 @@
-//! Networks that fall apart. Brokers stop hearing one another; clients still reach all of them, unless said otherwise.
+//! Networks that fall apart. Brokers stop hearing one another; clients still reach all of them,
+//! unless said otherwise.
 
 use anyhow::Result;
 

@@ -1,5 +1,5 @@
-//! SIGSTOP and SIGCONT: a process that holds its connections and does nothing, and then goes on as if no time had
-//! passed.
+//! SIGSTOP and SIGCONT: a process that holds its connections and does nothing, and then goes on as
+//! if no time had passed.
 
 use anyhow::Result;
 

@@ -1,12 +1,15 @@
 //! [`Admin`]: creates topics, writes numbers into the metadata, puts voters with new disks in again.
 //!
-//! What administrators change while the cluster runs: where partitions are, who leads them, which brokers there are.
+//! What administrators change while the cluster runs: where partitions are, who leads them, which
+//! brokers there are.
 //!
 //! `min.insync.replicas`, which people change while the cluster runs.
 //!
-//! An administrator who deletes a topic and makes it anew, under the same name, while it is written and read.
+//! An administrator who deletes a topic and makes it anew, under the same name, while it is written
+//! and read.
 //!
-//! Who shall vote in the metadata quorum, and the administrator who brings that about, one voter after another.
+//! Who shall vote in the metadata quorum, and the administrator who brings that about, one voter
+//! after another.
 //!
 //! Configs of groups with the new protocol, which people change while these work.
 
@@ -60,14 +63,16 @@ impl Admin {
     }
 }
 
-/// What a broker takes for a topic's minimum: the topic's own, else the cluster's, else what it was started with.
+/// What a broker takes for a topic's minimum: the topic's own, else the cluster's, else what it was
+/// started with.
 pub(super) fn min_isr_of(image: &MetadataImage, topic: &TopicImage, started_with: usize) -> usize {
     let cluster = || image.configs(&ConfigResource::Broker(None))?.get(MIN_ISR_KEY);
     let set = topic.configs.get(MIN_ISR_KEY).or_else(cluster);
     set.and_then(|value| value.parse().ok()).unwrap_or(started_with).max(1)
 }
 
-/// The configs of all groups, and what single ones have instead, as `broker::group::settings` has it.
+/// The configs of all groups, and what single ones have instead, as `broker::group::settings` has
+/// it.
 pub(super) fn configs(image: &MetadataImage, migration: Migration) -> Arc<ConsumerConfigs> {
     let all = ConsumerSettings {
         session_timeout_ms: 1_200,
@@ -161,7 +166,8 @@ impl World {
         self.repair_voters()
     }
 
-    /// Has the oldest records of a partition deleted, or all that are committed, or (which is refused) more than that.
+    /// Has the oldest records of a partition deleted, or all that are committed, or (which is
+    /// refused) more than that.
     fn delete_some(&mut self) {
         let index = self.random.i32(0..self.plan.data_partitions);
         let Some(topic) = self.checker.metadata.newest().and_then(|image| image.topic(DATA_TOPIC))
@@ -292,7 +298,8 @@ impl World {
         self.ask(Call::Elect { partitions, unclean: true });
     }
 
-    /// A partition was in sync on one disk alone, which was lost before anything was committed: whoever leads now, nothing is missing.
+    /// A partition was in sync on one disk alone, which was lost before anything was committed:
+    /// whoever leads now, nothing is missing.
     pub(super) fn elect_where_nothing_was(&mut self) {
         let Some(image) = self.checker.metadata.newest() else { return };
         let partitions = image.topics().iter().flat_map(|topic| {
@@ -310,7 +317,8 @@ impl World {
         self.ask(Call::Elect { partitions: vec![(topic, key.1)], unclean: true });
     }
 
-    /// A broker is taken for gone for good, and it comes back: with its disk, or as another machine under the same id.
+    /// A broker is taken for gone for good, and it comes back: with its disk, or as another machine
+    /// under the same id.
     pub(super) fn unregister(&mut self, victim: usize) {
         if !self.is_spare(victim) {
             return;
@@ -338,7 +346,8 @@ impl World {
         }
     }
 
-    /// Somebody lowers or raises it: of a topic, of the cluster, or in the files that brokers read when they start.
+    /// Somebody lowers or raises it: of a topic, of the cluster, or in the files that brokers read
+    /// when they start.
     pub(super) fn change_minimum(&mut self) {
         let most = self.plan.replication_factor;
         let minimum = self.random.usize(self.plan.least_min_isr.min(most)..=most);
@@ -375,7 +384,8 @@ impl World {
         }
     }
 
-    /// When everything is healed topics have the minimum again that they began with: who is gone for good is not waited for.
+    /// When everything is healed topics have the minimum again that they began with: who is gone
+    /// for good is not waited for.
     pub(super) fn restore_minimum(&mut self) {
         let Some(image) = self.checker.metadata.newest() else { return };
         let minimum = self.plan.min_isr;
@@ -400,8 +410,8 @@ impl World {
         }
     }
 
-    /// Whether a partition was made where nobody but one was there, which was lost at that moment: nobody may lead it any more, and
-    /// nothing was ever in it. All that helps is another topic.
+    /// Whether a partition was made where nobody but one was there, which was lost at that moment:
+    /// nobody may lead it any more, and nothing was ever in it. All that helps is another topic.
     pub(super) fn is_lost_empty(&self) -> bool {
         let newest = self.checker.metadata.newest();
         let topic = newest.and_then(|image| image.topic(CHURN_TOPIC));
@@ -414,7 +424,8 @@ impl World {
         })
     }
 
-    /// The topic is given one more partition, where the controller likes, or where the administrator does.
+    /// The topic is given one more partition, where the controller likes, or where the
+    /// administrator does.
     pub(super) fn add_partition(&mut self) {
         let newest = self.checker.metadata.newest();
         let topic = newest.and_then(|image| image.topic(CHURN_TOPIC));
@@ -430,8 +441,8 @@ impl World {
         self.ask(Call::AddPartitions(MorePartitions { topic, count: have + 1, assignments }));
     }
 
-    /// Topics that a leader asks the newest controller about, and whose deletion is committed. (One that others have deposed may
-    /// still say what has not changed.)
+    /// Topics that a leader asks the newest controller about, and whose deletion is committed. (One
+    /// that others have deposed may still say what has not changed.)
     pub(super) fn gone_topics(&self, controller: usize, call: &Call) -> Vec<Uuid> {
         let Call::Alter { changes, .. } = call else { return Vec::new() };
         if self.controller() != Some(controller) {
@@ -451,14 +462,16 @@ impl World {
         self.voters.iter().map(|machine| self.machines[*machine].replica())
     }
 
-    /// Whether all machines that should vote do, and that is committed, as far as every leader knows, and nobody is about to change it.
+    /// Whether all machines that should vote do, and that is committed, as far as every leader
+    /// knows, and nobody is about to change it.
     pub(super) fn voters_are_whole(&self) -> bool {
         let active = self.machines.iter().filter_map(|machine| machine.process.as_ref());
         let mut active = active.map(|process| &process.quorum).filter(|node| node.is_active());
         self.controller().is_some()
             && Arc::strong_count(&self.voter_requests) == 1
             && active.all(|node| {
-                // What is not committed may go with the leader's disk, and until then the voters that it names decide.
+                // What is not committed may go with the leader's disk, and until then the voters
+                // that it names decide.
                 node.committed_voters().is_some_and(|voters| {
                     voters == node.voters()
                         && self.wanted_voters().all(|voter| voters.contains(voter))
@@ -499,8 +512,9 @@ impl World {
         self.hand_in(leader, vec![Input::ChangeVoters { change, done }])
     }
 
-    /// One voter is replaced by another node for good; or the administrator asks for something that leaves a quorum without a
-    /// majority: for a node that never votes, or to remove a voter that is needed.
+    /// One voter is replaced by another node for good; or the administrator asks for something that
+    /// leaves a quorum without a majority: for a node that never votes, or to remove a voter that
+    /// is needed.
     pub(super) fn change_voters(&mut self) -> Result<(), String> {
         let spare = (0..self.plan.controllers).find(|machine| !self.voters.contains(machine));
         match spare {
@@ -532,8 +546,8 @@ impl World {
         self.ask_for_voters(leader, VoterChange::Remove(voter))
     }
 
-    /// A machine never comes back: somebody else votes in its place, if there is anybody. In a hurry the administrator may ask for
-    /// the wrong one to be removed first.
+    /// A machine never comes back: somebody else votes in its place, if there is anybody. In a
+    /// hurry the administrator may ask for the wrong one to be removed first.
     pub(super) fn loses_for_good(&mut self, machine: usize) {
         self.say(|| format!("{machine} is permanently lost"));
         self.lose_messages_of(machine);
@@ -546,7 +560,8 @@ impl World {
         }
     }
 
-    /// Somebody sets how long a group waits for its members, or for more changes, or takes that back.
+    /// Somebody sets how long a group waits for its members, or for more changes, or takes that
+    /// back.
     pub(super) fn change_group(&mut self, group: usize) {
         let draw = self.random.usize(..4);
         let (key, value) = match draw {

@@ -1,11 +1,14 @@
-//! From a committed image to what a broker does, as `broker::cluster::metadata` and `broker::partition::registry` do it.
+//! From a committed image to what a broker does, as `broker::cluster::metadata` and
+//! `broker::partition::registry` do it.
 //!
 //! Logs that a broker opens, and what becomes of those that it cannot.
 //!
-//! Replicas that a broker cannot serve, and that others may count on, as `broker::partition::lost` has it: logs that are gone, or cannot
-//! be opened or read. They withdraw: they propose the in-sync replicas without themselves.
+//! Replicas that a broker cannot serve, and that others may count on, as `broker::partition::lost`
+//! has it: logs that are gone, or cannot be opened or read. They withdraw: they propose the in-sync
+//! replicas without themselves.
 //!
-//! Replicas and folders that are not a broker's any more, as `broker::partition::registry` removes them.
+//! Replicas and folders that are not a broker's any more, as `broker::partition::registry` removes
+//! them.
 //!
 //! What begins when a replica leads or follows.
 
@@ -113,7 +116,8 @@ fn folder(topic: &str, key: Key, topic_id: String) -> Folder {
     Folder { topic: topic.to_owned(), partition: key.1, topic_id: Some(topic_id) }
 }
 
-/// The broker only notes errors of single folders. Here the disk is as it should be, or the process ends.
+/// The broker only notes errors of single folders. Here the disk is as it should be, or the process
+/// ends.
 fn worst(errors: Vec<DiskError>) -> Result<(), DiskError> {
     errors.into_iter().find(|error| !error.is_transient()).map_or(Ok(()), Err)
 }
@@ -377,7 +381,8 @@ impl World {
         lost
     }
 
-    /// Says which replicas of this broker nobody may count on. The metadata shows what became of it; what is refused is said again.
+    /// Says which replicas of this broker nobody may count on. The metadata shows what became of
+    /// it; what is refused is said again.
     pub(super) fn withdraw(&mut self, machine: usize) {
         // Its reads fail because it is dead, though the simulation ends it only at its next write.
         if self.machines[machine].disk.has_stopped() {
@@ -397,7 +402,8 @@ impl World {
         self.call(machine, call, Purpose::Withdrawal, TIMEOUT_MS);
     }
 
-    /// Puts the folders aside that a process has found and no topic of `image` claims, as `broker::partition::housekeeping` does.
+    /// Puts the folders aside that a process has found and no topic of `image` claims, as
+    /// `broker::partition::housekeeping` does.
     pub(super) fn put_strays_aside(
         &mut self,
         machine: usize,
@@ -425,7 +431,8 @@ impl World {
         Ok(())
     }
 
-    /// Replicas that are not this node's any more end, and their folders go: first of all, because others may take their names.
+    /// Replicas that are not this node's any more end, and their folders go: first of all, because
+    /// others may take their names.
     pub(super) fn remove_what_leaves(
         &mut self,
         machine: usize,
@@ -479,7 +486,8 @@ impl World {
         }
     }
 
-    /// What begins with a role: fetching, or the groups of a partition; and the checks of a new leader.
+    /// What begins with a role: fetching, or the groups of a partition; and the checks of a new
+    /// leader.
     pub(super) fn role_taken(&mut self, machine: usize, key: Key) {
         let migration = self.plan.migration();
         let Some(process) = self.process(machine) else { return };

@@ -1,7 +1,7 @@
 //! [`Checker`]: what must never happen.
 //!
-//! Who may lead next has all that is committed: checked when it is committed, when the metadata changes, and when a log is opened, so
-//! that no election has to show what is missing.
+//! Who may lead next has all that is committed: checked when it is committed, when the metadata
+//! changes, and when a log is opened, so that no election has to show what is missing.
 //!
 //! [`TopicChecker`]: a topic that is made anew has nothing of the one before, and what was before is not taken for it.
 
@@ -417,8 +417,8 @@ impl World {
         }
     }
 
-    /// At the end only what is there has a folder of its own; of what was deleted while a broker was up nothing is left, and what was
-    /// deleted while it was down is out of the way.
+    /// At the end only what is there has a folder of its own; of what was deleted while a broker
+    /// was up nothing is left, and what was deleted while it was down is out of the way.
     pub(super) fn folders_lack(&self) -> Option<String> {
         let image = self.checker.metadata.newest()?;
         let by_name = self.has(Mistake::FoldersByName);
@@ -435,7 +435,8 @@ impl World {
                 return Some(format!("{id} has a stray directory: {stray:?}"));
             }
             let left = |name: &&String| {
-                // One that does not say whose it is was never flushed, and is out of the way as well.
+                // One that does not say whose it is was never flushed, and is out of the way as
+                // well.
                 let stray = name.ends_with("-stray")
                     && !name.ends_with(".unclaimed-stray")
                     && !process.strays.contains(name);

@@ -4,11 +4,13 @@
 //!
 //! The requests of members that join a group, and want to be given their part.
 //!
-//! What a coordinator wants to be done: records, answers and deadlines, as `broker::group` does it around [`groups::Coordinator`].
+//! What a coordinator wants to be done: records, answers and deadlines, as `broker::group` does it
+//! around [`groups::Coordinator`].
 //!
 //! What groups with the new protocol know of the cluster, as `broker::group::known` has it.
 //!
-//! What a coordinator is asked by members with the new protocol, as `broker::group::consumers` does it.
+//! What a coordinator is asked by members with the new protocol, as `broker::group::consumers` does
+//! it.
 
 use std::borrow::Cow;
 use std::collections::{BTreeSet, VecDeque};
@@ -64,7 +66,8 @@ pub(super) type Groups = groups::Coordinator<(usize, u64)>;
 /// Group, topic and partition, offset.
 pub(super) type Offset = (usize, Key, i64);
 
-/// What a coordinator knows under one leadership. A new one loads what its predecessors wrote before it serves.
+/// What a coordinator knows under one leadership. A new one loads what its predecessors wrote
+/// before it serves.
 #[derive(Debug)]
 pub(super) struct Coordinator {
     pub(super) epoch: i32,
@@ -72,7 +75,8 @@ pub(super) struct Coordinator {
     pub(super) loaded: bool,
     /// Which groups may change their protocol.
     pub(super) migration: Migration,
-    /// Not loaded, because its log cannot be committed to its end; the shard holds what is committed.
+    /// Not loaded, because its log cannot be committed to its end; the shard holds what is
+    /// committed.
     pub(super) read_only: bool,
     /// Since when its log cannot be.
     pub(super) since: Option<u64>,
@@ -210,8 +214,8 @@ impl Coordinator {
         self.seen.extend(committed.map(|(_, offset)| offset));
     }
 
-    /// Whether an offset was among what was loaded, or is of no concern. Compaction may have removed its record, which was at
-    /// `place`, for a newer one of the same key.
+    /// Whether an offset was among what was loaded, or is of no concern. Compaction may have
+    /// removed its record, which was at `place`, for a newer one of the same key.
     pub(super) fn has_seen(&self, offset: &Offset, place: Option<&Place>) -> bool {
         let is_replaced = |(key, at): &Place| {
             let newer = (key.clone(), *at)..(key.clone(), self.committed_end);
@@ -227,8 +231,8 @@ impl Coordinator {
         !self.groups.is_uncertain(&group_name(group), |_, _| true)
     }
 
-    /// What is committed for a partition of the topic that has this name and id now; -1: nothing. Without an id (a mistake on
-    /// purpose) it is for whatever has the name.
+    /// What is committed for a partition of the topic that has this name and id now; -1: nothing.
+    /// Without an id (a mistake on purpose) it is for whatever has the name.
     pub(super) fn offset(&self, group: usize, topic: (&str, Option<&Uuid>), index: i32) -> i64 {
         let committed = self.groups.offset(&group_name(group), topic, index);
         committed.map_or(-1, |committed| committed.offset)
@@ -408,7 +412,8 @@ impl World {
         Now { monotonic_ms: u64::try_from(monotonic).unwrap_or(0), wall_ms }
     }
 
-    /// Carries out what a coordinator wants, and what follows from that. `commit`: it is an offset that a member commits.
+    /// Carries out what a coordinator wants, and what follows from that. `commit`: it is an offset
+    /// that a member commits.
     pub(super) fn carry_out(
         &mut self,
         machine: usize,
@@ -591,8 +596,8 @@ impl World {
         self.carry_out(machine, key, outputs, None);
     }
 
-    /// The coordinator, with what this broker knows of topics and configs; `None` also when the request was given up, as its connection is
-    /// closed, or was read before.
+    /// The coordinator, with what this broker knows of topics and configs; `None` also when the
+    /// request was given up, as its connection is closed, or was read before.
     fn informed(
         &mut self,
         machine: usize,

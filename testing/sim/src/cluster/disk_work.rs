@@ -1,12 +1,14 @@
 //! A broker's work with its disk: checkpoints, and what happens when it is full or fails.
 //!
-//! Retention and checkpoints. As in `broker::partition::housekeeping`, a round takes the partitions that there are when it begins, and
-//! comes to one after another: topics may be deleted and made anew meanwhile.
+//! Retention and checkpoints. As in `broker::partition::housekeeping`, a round takes the partitions
+//! that there are when it begins, and comes to one after another: topics may be deleted and made
+//! anew meanwhile.
 //!
-//! Flushes of partitions. One partition is flushed by one thread at a time, as `storage::Flusher` has it.
+//! Flushes of partitions. One partition is flushed by one thread at a time, as `storage::Flusher`
+//! has it.
 //!
-//! Compaction of the coordinators' partitions and of changelogs, as `broker::partition::compaction` does it: planned and worked off beside everything else, and
-//! taken over in one step.
+//! Compaction of the coordinators' partitions and of changelogs, as `broker::partition::compaction`
+//! does it: planned and worked off beside everything else, and taken over in one step.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -29,7 +31,8 @@ use crate::SimDisk;
 const PROBE_MS: u64 = 100;
 /// How long a partition takes at most when there is much to remove.
 const LONG_MS: u64 = 400;
-/// Tombstones stay: a replica that is away for longer than they do would bring back what they have deleted.
+/// Tombstones stay: a replica that is away for longer than they do would bring back what they have
+/// deleted.
 const RULES: CompactionRules = CompactionRules {
     min_dirty_ratio: 0.1,
     min_lag_ms: 0,
@@ -139,7 +142,8 @@ impl World {
         Ok(())
     }
 
-    /// A process whose disk fails ends: what it would say about its disk cannot be trusted any more.
+    /// A process whose disk fails ends: what it would say about its disk cannot be trusted any
+    /// more.
     pub(super) fn disk_failed(&mut self, machine: usize, error: &DiskError) -> Result<(), String> {
         let of = &self.machines[machine];
         if !of.disk.stops() && !of.disk.is_faulty() {
@@ -230,7 +234,8 @@ impl World {
         }
     }
 
-    /// A flush begins: what is in the log now is on the disk when the disk has had its time, and not before.
+    /// A flush begins: what is in the log now is on the disk when the disk has had its time, and
+    /// not before.
     pub(super) fn flush(&mut self, machine: usize, key: Key) -> Result<(), String> {
         let slow = self.machines[machine].sync_ms;
         let most = if self.has(Mistake::FlushesAtOnce) { 2 } else { 1 };

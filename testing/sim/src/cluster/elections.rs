@@ -22,14 +22,16 @@ pub(super) struct Elections {
     partitions: BTreeMap<Key, Partition>,
     /// Partitions for which an administrator has asked for any leader.
     asked: BTreeSet<Key>,
-    /// Partitions that nobody has who might lead, and in which nothing was ever committed: whoever is elected lacks nothing.
+    /// Partitions that nobody has who might lead, and in which nothing was ever committed: whoever
+    /// is elected lacks nothing.
     empty: BTreeSet<Key>,
     /// The data's topic has `unclean.leader.election.enable`.
     pub(super) data_takes_any: bool,
     data_topics: BTreeSet<Uuid>,
     /// The disk that each broker has registered with.
     disks: BTreeMap<i32, Uuid>,
-    /// Replicas that a leader has found in sync: the partition and its epoch then, the replica and its disk.
+    /// Replicas that a leader has found in sync: the partition and its epoch then, the replica and
+    /// its disk.
     in_sync: BTreeSet<(Key, i32, i32, Uuid)>,
     /// Leader epochs that began with an unclean election, the last of each partition.
     unclean: BTreeMap<Key, i32>,
@@ -119,7 +121,8 @@ impl Elections {
         let may_any_lead = self.may_any_lead(&key);
         let Some(of) = self.partitions.get_mut(&key) else { return };
         if let Some(leader) = change.leader {
-            // Such as when the disk of the leader that proposed it fails meanwhile: one record then has both.
+            // Such as when the disk of the leader that proposed it fails meanwhile: one record then
+            // has both.
             let disk = self.disks.get(&leader).copied().unwrap_or_default();
             let joins = self.in_sync.contains(&(key, of.partition_epoch, leader, disk));
             of.leader_epoch += 1;

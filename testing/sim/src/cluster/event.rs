@@ -13,7 +13,8 @@ pub(super) enum Task {
     Flushed(Key),
     Fetch(i32),
     FetchTimeout(i32, u64),
-    /// Of the log that is being cut for the answer of this leader: checkpoints are written, and then it is cut.
+    /// Of the log that is being cut for the answer of this leader: checkpoints are written, and
+    /// then it is cut.
     WriteLowered(i32),
     Cut(i32),
     PollTimeout,

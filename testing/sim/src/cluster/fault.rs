@@ -9,13 +9,15 @@ use super::Scenario;
 pub(super) enum Fault {
     /// A process is killed.
     Kill,
-    /// A process is killed between two calls on its disk, whose cache keeps what was written and not synced.
+    /// A process is killed between two calls on its disk, whose cache keeps what was written and
+    /// not synced.
     KillInCall,
     /// The power of one machine fails.
     Power,
     /// The power fails everywhere, or in half of the machines.
     AllPower,
-    /// The power fails everywhere, and one machine comes back with an empty disk before the others have opened their logs.
+    /// The power fails everywhere, and one machine comes back with an empty disk before the others
+    /// have opened their logs.
     PowerAndDisk,
     /// The power fails between two calls on the disk.
     PowerInCall,
@@ -31,9 +33,11 @@ pub(super) enum Fault {
     LostDisk,
     /// A machine comes back with an old copy of its disk.
     OldDisk,
-    /// Somebody empties the folder of the metadata, and leaves the file that says whose the disk is.
+    /// Somebody empties the folder of the metadata, and leaves the file that says whose the disk
+    /// is.
     EmptiedFolder,
-    /// Somebody removes partitions' folders of a broker that is down, as the message about a corrupt log advises.
+    /// Somebody removes partitions' folders of a broker that is down, as the message about a
+    /// corrupt log advises.
     RemovedFolders,
     /// A disk is lost while what its follower said is on its way.
     Ambush,
@@ -59,13 +63,15 @@ pub(super) enum Fault {
     Delete,
     /// A topic is given another partition.
     AddPartition,
-    /// `min.insync.replicas` is changed: a topic's, the cluster's, or in the files that brokers read when they start.
+    /// `min.insync.replicas` is changed: a topic's, the cluster's, or in the files that brokers
+    /// read when they start.
     Minimum,
     /// A broker is unregistered, and comes back.
     Unregister,
     /// Other nodes shall vote from now on.
     Voters,
-    /// A machine acts late on what it learns of the metadata, as one that has much to open: it may sleep through all of a leadership.
+    /// A machine acts late on what it learns of the metadata, as one that has much to open: it may
+    /// sleep through all of a leadership.
     Behind,
     /// What a leader asked of the controller arrives once more, when it is long past.
     Echo,
@@ -76,7 +82,8 @@ pub(super) enum Fault {
 }
 
 impl Scenario {
-    /// How often each fault happens, in relation to the others. Every scenario has some of what makes its own faults hurt.
+    /// How often each fault happens, in relation to the others. Every scenario has some of what
+    /// makes its own faults hurt.
     pub(super) fn faults(self) -> &'static [(Fault, u32)] {
         match self {
             Scenario::Kills => {

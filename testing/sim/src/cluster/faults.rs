@@ -8,26 +8,29 @@
 //!
 //! Links that break.
 //!
-//! A leader whose followers do not reach it for a while: it is alone in sync, and what it commits then, if it may, it alone has.
+//! A leader whose followers do not reach it for a while: it is alone in sync, and what it commits
+//! then, if it may, it alone has.
 //!
-//! Who may lead in its place (KIP-966) hangs on `min.insync.replicas`, which the leader and the controller may have from different
-//! files, and on who is still registered. Random faults hardly ever change one of them in the few moments in which it matters.
+//! Who may lead in its place (KIP-966) hangs on `min.insync.replicas`, which the leader and the
+//! controller may have from different files, and on who is still registered. Random faults hardly
+//! ever change one of them in the few moments in which it matters.
 //!
 //! [`Ambush`]: something that was said arrives when it is true no more.
 //!
-//! What a follower of an earlier life has said must not count for its successor with an empty disk (KIP-903), and what a leader
-//! asked for before must not be done after what it has asked for since. Random faults hardly ever hit the moment, so this one lies
-//! in wait for it.
+//! What a follower of an earlier life has said must not count for its successor with an empty disk
+//! (KIP-903), and what a leader asked for before must not be done after what it has asked for
+//! since. Random faults hardly ever hit the moment, so this one lies in wait for it.
 //!
 //! A machine that acts late on what it learns of the metadata, as one that has many logs to open.
 //!
-//! It may sleep through all of another's leadership, and be leader again: what it knew of its followers is void then. Random faults
-//! hardly ever bring that about, so the others are helped to overtake it.
+//! It may sleep through all of another's leadership, and be leader again: what it knew of its
+//! followers is void then. Random faults hardly ever bring that about, so the others are helped to
+//! overtake it.
 //!
 //! [`Heir`]: leadership goes to who has what nobody else has, and goes on before anybody has fetched it.
 //!
-//! What such an heir has is not committed, whoever wrote it: who serves it tells what will not have been. Random faults hardly ever
-//! keep it from the others for long enough to be asked for it.
+//! What such an heir has is not committed, whoever wrote it: who serves it tells what will not have
+//! been. Random faults hardly ever keep it from the others for long enough to be asked for it.
 
 use std::sync::Arc;
 
@@ -53,7 +56,8 @@ fn remove_metadata(machine: &Machine) -> Result<(), DiskError> {
     machine.disk.sync_dir(&data_dir())
 }
 
-/// Not so when a log could not be opened, or is about to fail: its replica withdraws, whatever is on the disk.
+/// Not so when a log could not be opened, or is about to fail: its replica withdraws, whatever is
+/// on the disk.
 pub(super) fn can_be_read(machine: &Machine) -> bool {
     let withdraws = |process: &Process| {
         process.withdrawing
@@ -91,7 +95,8 @@ pub(super) enum Ambush {
     Join,
     /// A follower says how far it is.
     Fetch,
-    /// A leader asks the controller to let a follower join, and what it asked arrives once more when that has left again.
+    /// A leader asks the controller to let a follower join, and what it asked arrives once more
+    /// when that has left again.
     Echo,
 }
 
@@ -247,8 +252,9 @@ impl World {
         self.hand_in(leader, vec![input])
     }
 
-    /// Whether all that a machine has is on other disks as well, which can be read and are counted on: the disk that was replaced last is
-    /// known to be, and no broker is about to be unregistered. Only then may its own be lost.
+    /// Whether all that a machine has is on other disks as well, which can be read and are counted
+    /// on: the disk that was replaced last is known to be, and no broker is about to be
+    /// unregistered. Only then may its own be lost.
     pub(super) fn is_spare(&mut self, victim: usize) -> bool {
         let Some(image) = self.checker.metadata.newest() else { return false };
         let id = victim as i32;
@@ -319,7 +325,8 @@ impl World {
         self.at(delay, Event::Start(victim));
     }
 
-    /// The power fails everywhere, and one machine has lost its disk. It has no logs to open, so it is up before the others.
+    /// The power fails everywhere, and one machine has lost its disk. It has no logs to open, so it
+    /// is up before the others.
     pub(super) fn lose_power_and_disk(&mut self) {
         let victim = self.random.usize(..self.machines.len());
         if !self.is_spare(victim) {
@@ -335,8 +342,8 @@ impl World {
         }
     }
 
-    /// Somebody copies a disk, or puts a copy back: of an earlier life of the broker, or of the same. Whoever may have voted must not
-    /// be given an old disk: it would break its word.
+    /// Somebody copies a disk, or puts a copy back: of an earlier life of the broker, or of the
+    /// same. Whoever may have voted must not be given an old disk: it would break its word.
     pub(super) fn old_disk(&mut self) {
         if self.plan.machines == self.plan.controllers {
             return;
@@ -372,8 +379,8 @@ impl World {
         self.and_others(victim);
     }
 
-    /// Somebody empties the folder of the metadata of a broker that is down. It must not start: the disk still has the name under
-    /// which it has voted.
+    /// Somebody empties the folder of the metadata of a broker that is down. It must not start: the
+    /// disk still has the name under which it has voted.
     pub(super) fn empty_folder(&mut self, victim: usize) {
         if !self.is_spare(victim) {
             return;
@@ -420,8 +427,8 @@ impl World {
         }
     }
 
-    /// Somebody removes one partition's folder of a broker that is down, or all of them. Those that no checkpoint speaks of stay:
-    /// nobody could know that they were there.
+    /// Somebody removes one partition's folder of a broker that is down, or all of them. Those that
+    /// no checkpoint speaks of stay: nobody could know that they were there.
     pub(super) fn remove_folders(&mut self, victim: usize) {
         if !self.is_spare(victim) {
             return;
@@ -449,7 +456,8 @@ impl World {
         self.and_others(victim);
     }
 
-    /// A partition's folder cannot be read for a while. If its log could not be opened it waits until somebody starts the broker anew.
+    /// A partition's folder cannot be read for a while. If its log could not be opened it waits
+    /// until somebody starts the broker anew.
     pub(super) fn fail_reads(&mut self, victim: usize) {
         if !self.is_spare(victim) {
             return;
@@ -499,8 +507,8 @@ impl World {
         }
     }
 
-    /// Followers do not reach a leader. When it is alone somebody raises the minimum, or takes a follower for gone, or does nothing;
-    /// then the leader dies.
+    /// Followers do not reach a leader. When it is alone somebody raises the minimum, or takes a
+    /// follower for gone, or does nothing; then the leader dies.
     pub(super) fn leave_alone(&mut self) {
         let newest = self.checker.metadata.newest();
         let partition = newest.and_then(|image| image.partition(DATA_TOPIC, 0));
@@ -541,8 +549,9 @@ impl World {
         self.ambush = Some(if self.random.bool() { Ambush::Join } else { Ambush::Fetch });
     }
 
-    /// Whether the message is the one that was waited for. It arrives late then: after the follower has come back with an
-    /// empty disk, which cannot fetch yet; and the leader may not live much longer.
+    /// Whether the message is the one that was waited for. It arrives late then: after the follower
+    /// has come back with an empty disk, which cannot fetch yet; and the leader may not live much
+    /// longer.
     pub(super) fn springs(&mut self, from: usize, to: usize, message: &Message) -> bool {
         let Some(ambush) = self.ambush else { return false };
         if ambush == Ambush::Echo {
@@ -564,7 +573,8 @@ impl World {
             return false;
         }
         self.ambush = None;
-        // The empty disk is registered once the session of its predecessor has ended; a leader proposes anew before long.
+        // The empty disk is registered once the session of its predecessor has ended; a leader
+        // proposes anew before long.
         let delay = match ambush {
             Ambush::Join => self.random.u64(SESSION_MS..SESSION_MS + 450),
             Ambush::Fetch | Ambush::Echo => self.random.u64(SESSION_MS + 200..SESSION_MS + 2_000),
@@ -581,12 +591,13 @@ impl World {
         true
     }
 
-    /// Has a copy of the message arrive late, if it is the one that was waited for: the follower hears nothing meanwhile, is in
-    /// sync no more, and is asked to lead.
+    /// Has a copy of the message arrive late, if it is the one that was waited for: the follower
+    /// hears nothing meanwhile, is in sync no more, and is asked to lead.
     fn echoes(&mut self, leader: usize, to: usize, message: &Message) {
         let Some(joins) = self.joining(leader, message).filter(|_| !self.healed) else { return };
         self.ambush = None;
-        // It joins; then it takes as long as a follower may lag until the leader sees that it is gone.
+        // It joins; then it takes as long as a follower may lag until the leader sees that it is
+        // gone.
         let (joined, lag) = (self.random.u64(30..150), MAX_LAG_MS as u64);
         let delay = joined + self.random.u64(lag + 100..2 * lag + 500);
         self.say(|| format!("that {joins} is in sync with {leader} is heard again in {delay} ms"));
@@ -666,7 +677,8 @@ impl World {
         let Some((leader, mut others)) = isr else { return };
         self.random.shuffle(&mut others);
         let [first, second, ..] = others[..] else { return };
-        // For so long what is written reaches the first alone. Who hears nothing for longer is in sync no more.
+        // For so long what is written reaches the first alone. Who hears nothing for longer is in
+        // sync no more.
         let alone = self.random.u64(20..MAX_LAG_MS as u64 / 2);
         self.say(|| format!("{first} shall inherit from {leader}, and {second} from {first}"));
         self.network.cut_both(leader, second, self.now() + alone + 200);

@@ -85,7 +85,8 @@ impl GroupChecker {
         self.asked.insert(offset);
     }
 
-    /// A member is told of an offset of a topic: somebody has committed it for this topic, and not for another of the same name.
+    /// A member is told of an offset of a topic: somebody has committed it for this topic, and not
+    /// for another of the same name.
     pub(super) fn is_told(&self, offset: Offset) -> Result<(), String> {
         if self.asked.contains(&offset) {
             return Ok(());
@@ -97,7 +98,8 @@ impl GroupChecker {
         ))
     }
 
-    /// An offset is committed that a coordinator took at a time: not from who knew an older generation than others did then.
+    /// An offset is committed that a coordinator took at a time: not from who knew an older
+    /// generation than others did then.
     pub(super) fn commits(
         &self,
         group: usize,
@@ -121,7 +123,8 @@ pub(super) struct Owners {
     told: BTreeMap<(usize, i32, Key), Str>,
     /// By group and partition: when clients got it, in order.
     got: BTreeMap<(usize, Key), Vec<(u64, usize)>>,
-    /// By group and partition: until when it waits for a static member that is away, and for which client.
+    /// By group and partition: until when it waits for a static member that is away, and for which
+    /// client.
     kept: BTreeMap<(usize, Key), (u64, usize)>,
     /// How often a partition went to another member.
     pub(super) moves: u32,
@@ -181,7 +184,8 @@ impl Owners {
         Ok(())
     }
 
-    /// An offset is committed that a coordinator took at a time: not from a client that had lost the partition to another before.
+    /// An offset is committed that a coordinator took at a time: not from a client that had lost
+    /// the partition to another before.
     pub(super) fn commits(&self, taken: &Taken) -> Result<(), String> {
         let Some(owners) = self.got.get(&(taken.group, taken.key)) else { return Ok(()) };
         match owners.iter().rfind(|(at, _)| *at < taken.at) {
@@ -224,7 +228,8 @@ impl Positions {
 }
 
 impl World {
-    /// A coordinator is about to give a member partitions: no other member of the group has any of them still.
+    /// A coordinator is about to give a member partitions: no other member of the group has any of
+    /// them still.
     pub(super) fn partitions_are_given(
         &mut self,
         machine: usize,
@@ -323,7 +328,8 @@ impl Expiries {
         }
     }
 
-    /// Takes note of a record about a member. The offsets of its group stay as long as it has one, and then for the whole time again.
+    /// Takes note of a record about a member. The offsets of its group stay as long as it has one,
+    /// and then for the whole time again.
     pub(super) fn see_member(&mut self, key: &Bytes, is_tombstone: bool, written_ms: i64) {
         let mut decoder = Decoder::new(key.clone());
         match decoder.i16() {

@@ -1,10 +1,14 @@
-//! The offsets of groups: committed and read, as `broker::group::offsets` does around [`groups::Coordinator`].
+//! The offsets of groups: committed and read, as `broker::group::offsets` does around
+//! [`groups::Coordinator`].
 //!
-//! Offsets that are forgotten: they have expired, or their topics are deleted. As `broker::group` does it around [`groups::Coordinator`].
+//! Offsets that are forgotten: they have expired, or their topics are deleted. As `broker::group`
+//! does it around [`groups::Coordinator`].
 //!
-//! A coordinator whose log cannot be committed to its end: what lies before can be read, as `broker::group::load` has it.
+//! A coordinator whose log cannot be committed to its end: what lies before can be read, as
+//! `broker::group::load` has it.
 //!
-//! The offsets that groups commit in transactions, as `broker::group::transactional` deals with them.
+//! The offsets that groups commit in transactions, as `broker::group::transactional` deals with
+//! them.
 
 use std::sync::Arc;
 
@@ -49,7 +53,8 @@ fn expired_of_committed(groups: &Groups, now: Now) -> Vec<KeyValue> {
 }
 
 impl World {
-    /// As `broker::group::operations` tells them: what was committed for a topic of before is not this one's.
+    /// As `broker::group::operations` tells them: what was committed for a topic of before is not
+    /// this one's.
     pub(super) fn offsets_of(
         &self,
         machine: usize,
@@ -71,7 +76,8 @@ impl World {
         (0..self.plan.lanes()).filter_map(offset).collect()
     }
 
-    /// What the coordinator is given for a commit; `None` if this broker does not know one of the topics.
+    /// What the coordinator is given for a commit; `None` if this broker does not know one of the
+    /// topics.
     pub(super) fn commit_request(
         &self,
         machine: usize,
@@ -188,7 +194,8 @@ impl World {
         }
     }
 
-    /// Offsets expire, as `broker::group` looks for them now and then; not after everything is healed, so that the end is quiet.
+    /// Offsets expire, as `broker::group` looks for them now and then; not after everything is
+    /// healed, so that the end is quiet.
     pub(super) fn sweep_offsets(&mut self, machine: usize, key: Key) {
         let (now, hasty) = (self.group_now(machine), self.has(Mistake::ExpiresByWhatIsCommitted));
         // The members of an app do not say which topics they read.
@@ -204,7 +211,8 @@ impl World {
             true => expired_of_committed(&coordinator.groups, now),
             false => coordinator.groups.expired(now, RETENTION_MS).unwrap_or_default(),
         };
-        // A group that is forgotten counts its generations anew, which the checks would take for two groups of one name.
+        // A group that is forgotten counts its generations anew, which the checks would take for
+        // two groups of one name.
         let offsets = expired.into_iter().filter(|(key, _)| {
             // Transactional producers count on theirs.
             matches!(record::decode(key, None, 0), Ok(record::Entry::Offset { group, .. }) if group.starts_with('g'))
@@ -216,7 +224,8 @@ impl World {
         self.write_tombstones(machine, key, missing);
     }
 
-    /// Nobody waits for them: the next sweep finds again what could not be written. One by one, as segments are small here.
+    /// Nobody waits for them: the next sweep finds again what could not be written. One by one, as
+    /// segments are small here.
     fn write_tombstones(&mut self, machine: usize, key: Key, mut tombstones: Vec<KeyValue>) {
         // The groups are in no order.
         tombstones.sort();
@@ -227,7 +236,8 @@ impl World {
         }
     }
 
-    /// After `offsets.commit.timeout.ms` without enough replicas in sync, what is committed is shown.
+    /// After `offsets.commit.timeout.ms` without enough replicas in sync, what is committed is
+    /// shown.
     pub(super) fn show_committed(&mut self, machine: usize, key: Key) -> Result<(), String> {
         let now = self.group_now(machine);
         let Some(process) = self.process(machine) else { return Ok(()) };
@@ -251,7 +261,8 @@ impl World {
         coordinator.show(&batches, committed_end, now, &image)
     }
 
-    /// Whether a coordinator that changes nothing can say what a group has committed: all that its predecessors may have answered.
+    /// Whether a coordinator that changes nothing can say what a group has committed: all that its
+    /// predecessors may have answered.
     pub(super) fn shows_offsets(&mut self, machine: usize, key: &Key, group: usize) -> bool {
         let stale = self.has(Mistake::ShowsOldOffsets);
         let Some(process) = &mut self.machines[machine].process else { return false };
@@ -335,8 +346,9 @@ impl World {
         self.append_checked(machine, key, &batch, Check::Coordinator(shown))
     }
 
-    /// What a group has committed for a partition. A coordinator that is cut off may not know yet that another has
-    /// succeeded it, and gives old offsets, as in Kafka: nobody is given these here, because producers could not go on from them.
+    /// What a group has committed for a partition. A coordinator that is cut off may not know yet
+    /// that another has succeeded it, and gives old offsets, as in Kafka: nobody is given these
+    /// here, because producers could not go on from them.
     pub(super) fn stable_offset(
         &mut self,
         machine: usize,

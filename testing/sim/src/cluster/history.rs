@@ -30,7 +30,8 @@ pub(super) struct History {
     marks: BTreeMap<(usize, i32), i64>,
     /// Producers number what they write here.
     pub(super) has_sequences: bool,
-    /// Of a topic that may have had a predecessor, whose transactional producers go on with their numbers.
+    /// Of a topic that may have had a predecessor, whose transactional producers go on with their
+    /// numbers.
     pub(super) is_made_anew: bool,
     /// The next sequence of each producer in each epoch, and where its last batch is.
     sequences: BTreeMap<(i64, i16), (i32, i64)>,
@@ -38,7 +39,8 @@ pub(super) struct History {
     pub(super) offsets: BTreeSet<(Offset, i32)>,
     /// Who led in which epoch.
     pub(super) epochs: BTreeMap<i32, usize>,
-    /// The epoch of the last unclean election: whoever led before it may have committed what is lost.
+    /// The epoch of the last unclean election: whoever led before it may have committed what is
+    /// lost.
     unclean_epoch: i32,
     /// The furthest end that an unclean election has taken back.
     end_before: i64,
@@ -120,7 +122,8 @@ impl History {
         let (base, got) = (header.base_offset, header.base_sequence);
         let known = self.sequences.insert(id(header), (header.last_sequence() + 1, base));
         let (next, last) = known.unwrap_or_default();
-        // A replica that has never had a producer's records, because they were deleted or lost, takes any sequence (KIP-360).
+        // A replica that has never had a producer's records, because they were deleted or lost,
+        // takes any sequence (KIP-360).
         let goes_on = self.has_lost() || (self.is_made_anew && header.is_transactional());
         let unknown = last < start || (known.is_none() && goes_on);
         if got == next || unknown {
@@ -146,7 +149,8 @@ impl History {
         before.map_or(0, |batch| batch.next)
     }
 
-    /// The leader of an unclean election begins: what it has is what there is, and the rest of what was committed is lost.
+    /// The leader of an unclean election begins: what it has is what there is, and the rest of what
+    /// was committed is lost.
     pub(super) fn begin_anew(&mut self, hosted: &Hosted, unclean_epoch: i32) -> Result<(), String> {
         if unclean_epoch <= self.unclean_epoch {
             return Ok(());

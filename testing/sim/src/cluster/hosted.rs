@@ -118,8 +118,8 @@ impl Hosted {
         self.topic == transactions::TRANSACTIONS_TOPIC
     }
 
-    /// As `broker::partition::hosted` does: admitted, its sequence looked at, appended. `forgetful` plants a bug: what was
-    /// replicated before this leadership has left no trace of its producers.
+    /// As `broker::partition::hosted` does: admitted, its sequence looked at, appended. `forgetful`
+    /// plants a bug: what was replicated before this leadership has left no trace of its producers.
     pub(super) fn append(
         &mut self,
         (bytes, check): (&Bytes, Check),
@@ -287,7 +287,8 @@ pub(super) struct CommitWait {
 /// What is waited for.
 #[derive(Debug, Clone)]
 pub(super) enum Waited {
-    /// A producer's batch. `was_fenced`: another instance of this one had taken its place when the leader appended it.
+    /// A producer's batch. `was_fenced`: another instance of this one had taken its place when the
+    /// leader appended it.
     Produced { was_fenced: Option<Producer> },
     /// Records of groups, under the coordinator of this epoch.
     Group { epoch: i32, write: WriteId, commit: Option<Taken> },

@@ -80,8 +80,9 @@ impl Keyed {
         Ok(())
     }
 
-    /// Whether these batches have the newest record of each key, as far as it is before `mark`: compaction goes by what is committed, so
-    /// that a later record which is lost again has replaced nothing.
+    /// Whether these batches have the newest record of each key, as far as it is before `mark`:
+    /// compaction goes by what is committed, so that a later record which is lost again has
+    /// replaced nothing.
     pub(super) fn are_kept(&self, batches: &[Batch], mark: i64) -> Result<(), String> {
         let mut found = BTreeSet::new();
         for batch in batches {
@@ -96,7 +97,8 @@ impl Keyed {
         }
     }
 
-    /// Whether the newest records before an offset are all in these batches, or newer ones of their keys.
+    /// Whether the newest records before an offset are all in these batches, or newer ones of their
+    /// keys.
     pub(super) fn are_in(&self, batches: &[Batch], needed: i64) -> Result<(), String> {
         let mut found = BTreeMap::new();
         for batch in batches {

@@ -1,7 +1,8 @@
-//! A broker's life, as `broker::cluster::lifecycle` leads it: it registers, catches up, is unfenced, keeps saying that it is
-//! there, and gives its leaderships away before it stops.
+//! A broker's life, as `broker::cluster::lifecycle` leads it: it registers, catches up, is
+//! unfenced, keeps saying that it is there, and gives its leaderships away before it stops.
 //!
-//! A controlled stop, as `broker::cluster::lifecycle` has it: leaderships go first, then logs are closed.
+//! A controlled stop, as `broker::cluster::lifecycle` has it: leaderships go first, then logs are
+//! closed.
 
 use storage::Writes;
 
@@ -59,7 +60,8 @@ impl World {
         let Some(process) = self.process(machine) else { return Ok(()) };
         let id = machine as i32;
         let epoch = process.broker_epoch;
-        // As `broker::cluster::caught_up`: the registration may have been taken back before it was seen, and the answer will say so.
+        // As `broker::cluster::caught_up`: the registration may have been taken back before it was
+        // seen, and the answer will say so.
         let known = process.applied.broker(id);
         let registered = process.opened && known.is_some_and(|broker| broker.epoch >= epoch);
         let passed = i64::try_from(process.applied.offset()).is_ok_and(|offset| offset >= epoch);
@@ -181,7 +183,8 @@ impl World {
         if let Some(process) = self.process(machine) {
             let mut all_closed = true;
             for hosted in process.partitions.values_mut() {
-                // A flush under way ends first: it has taken the leader epochs that are to be written.
+                // A flush under way ends first: it has taken the leader epochs that are to be
+                // written.
                 for plan in hosted.flushing.drain(..) {
                     all_closed &= plan.run().is_ok();
                 }

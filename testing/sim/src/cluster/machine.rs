@@ -41,7 +41,8 @@ use crate::seams::{AnyConfig, Seeded};
 const WALL_MS: i64 = 1_780_000_000_000;
 /// What is kept free for the metadata, in proportion to logs of some kilobytes.
 const RESERVE_BYTES: u64 = 3_000;
-/// Log files that a process keeps open: fewer than it has, so that all the time one is closed for another.
+/// Log files that a process keeps open: fewer than it has, so that all the time one is closed for
+/// another.
 const KEPT_FILES: usize = 3;
 pub(super) const CLUSTER_ID: &str = "simulated";
 
@@ -74,7 +75,8 @@ pub(super) struct Machine {
     pub(super) wall_offset_ms: i64,
     /// The disk is another than the one before, and not known to be whole again.
     pub(super) replaced: bool,
-    /// The epoch in which the administrator last asked for its broker to be unregistered: that may still happen, however late.
+    /// The epoch in which the administrator last asked for its broker to be unregistered: that may
+    /// still happen, however late.
     pub(super) unregistered_in: Option<i64>,
     /// The folder of the metadata was emptied: it must not start.
     pub(super) emptied: bool,

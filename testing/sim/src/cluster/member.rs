@@ -16,7 +16,8 @@ const BEAT_MS: u64 = 250;
 /// Signs of life after everything is healed.
 const LAST_BEATS: u32 = 3;
 
-/// A member of a group; every offset that it commits is greater by one than what was committed before.
+/// A member of a group; every offset that it commits is greater by one than what was committed
+/// before.
 pub(super) struct Member {
     pub(super) group: usize,
     /// Empty before a coordinator has given one.
@@ -69,13 +70,15 @@ impl Member {
         }
     }
 
-    /// The generation that it takes part in for good, with what it was assigned; `None` as long as it has not settled.
+    /// The generation that it takes part in for good, with what it was assigned; `None` as long as
+    /// it has not settled.
     pub(super) fn settled(&self) -> Option<(i32, &[i32])> {
         let done = self.phase == Phase::In && self.after_healing >= LAST_BEATS;
         done.then_some((self.generation, &self.assigned))
     }
 
-    /// What it asks next; `draw` is chance, `topics` tells the topic of each partition that is there.
+    /// What it asks next; `draw` is chance, `topics` tells the topic of each partition that is
+    /// there.
     fn next(
         &mut self,
         now: u64,

@@ -120,7 +120,8 @@ pub(super) enum Ask {
     Leave {
         member: Str,
     },
-    /// An offset of one of the partitions that clients look at, with the topic that the member means.
+    /// An offset of one of the partitions that clients look at, with the topic that the member
+    /// means.
     Commit {
         member: Str,
         generation: i32,
@@ -156,7 +157,8 @@ pub(super) enum GroupAnswer {
     /// Of a heartbeat, a goodbye or a commit.
     Code(ErrorCode),
     Beat(Box<ConsumerGroupHeartbeatResponse>),
-    /// By partition of those that clients look at, with the topic that they are of; -1 where nothing is committed.
+    /// By partition of those that clients look at, with the topic that they are of; -1 where
+    /// nothing is committed.
     Offsets(Result<Vec<(i32, Uuid, i64)>, ErrorCode>),
 }
 

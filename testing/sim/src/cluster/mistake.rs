@@ -19,7 +19,8 @@ pub enum Mistake {
     EpochNotedUnflushed,
     /// Logs are opened by what the metadata said before this life's registration.
     OpensBeforeRegistered,
-    /// A produce that waits when its leader loses its leadership is answered as if it were committed.
+    /// A produce that waits when its leader loses its leadership is answered as if it were
+    /// committed.
     LostLeaderAcknowledges,
     /// A truncation is not made, only noted.
     NeverTruncates,
@@ -33,7 +34,8 @@ pub enum Mistake {
     CoordinatorServesUncommitted,
     /// An offset expires although a newer one waits for its replicas.
     ExpiresByWhatIsCommitted,
-    /// A coordinator that cannot commit its log shows offsets although newer ones may have been acknowledged.
+    /// A coordinator that cannot commit its log shows offsets although newer ones may have been
+    /// acknowledged.
     ShowsOldOffsets,
     /// A topic's folder is what has its name, whichever topic that is.
     FoldersByName,
@@ -63,9 +65,11 @@ pub enum Mistake {
     FlushesAtOnce,
     /// A sync that failed is tried again, and the second one believed.
     FailedSyncRetried,
-    /// Checkpoints are written of partitions as they were a moment ago, whichever topics there are now.
+    /// Checkpoints are written of partitions as they were a moment ago, whichever topics there are
+    /// now.
     StaleCheckpoints,
-    /// Where a partition's folder was removed an empty log begins, although others count on what was in it.
+    /// Where a partition's folder was removed an empty log begins, although others count on what
+    /// was in it.
     RemovedFolderAccepted,
     /// A log that cannot be read is put aside, and an empty one begins in its place.
     UnreadableLogReplaced,
@@ -91,11 +95,13 @@ pub enum Mistake {
     StaticMembersForgotten,
     /// A group's offset is told although a transaction may replace it.
     UnstableOffsetsTold,
-    /// The end of a transaction is decided when it is in the log of its coordinator, and not when it is committed.
+    /// The end of a transaction is decided when it is in the log of its coordinator, and not when
+    /// it is committed.
     TransactionsDecidedEarly,
     /// A coordinator of transactions begins without what its predecessors wrote.
     TransactionsUnloaded,
-    /// A coordinator of transactions does nothing by the clock: neither ends a transaction that is open for too long, nor tries again.
+    /// A coordinator of transactions does nothing by the clock: neither ends a transaction that is
+    /// open for too long, nor tries again.
     TransactionsNeverLate,
     /// A partition takes records of transactions that their coordinators do not know of.
     TransactionsUnverified,

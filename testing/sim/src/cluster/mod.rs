@@ -1,6 +1,7 @@
-//! Whole clusters from a seed: every machine runs a node of the metadata quorum with its controller and the replicas that the
-//! metadata gives it, on one thread, over a simulated network, disks and clocks; producers, consumers, groups and an
-//! administrator use it; and everything that was promised to them is checked.
+//! Whole clusters from a seed: every machine runs a node of the metadata quorum with its controller
+//! and the replicas that the metadata gives it, on one thread, over a simulated network, disks and
+//! clocks; producers, consumers, groups and an administrator use it; and everything that was
+//! promised to them is checked.
 //!
 //! | file | what |
 //! |---|---|
@@ -20,9 +21,10 @@
 //! | `check`, `history`, `elections`, `group_check`, `transaction_check` | safety checks |
 //! | `progress` | healing and liveness checks |
 //!
-//! The state machines are the product's own (`quorum`, `replica`, `groups`, `transactions`, `storage`); what is here stands for the executors of `broker`,
-//! with their rules and without their threads. A run has a time of faults, then everything is healed, and the cluster must
-//! get on within a bound.
+//! The state machines are the product's own (`quorum`, `replica`, `groups`, `transactions`,
+//! `storage`); what is here stands for the executors of `broker`, with their rules and without
+//! their threads. A run has a time of faults, then everything is healed, and the cluster must get
+//! on within a bound.
 
 mod admin;
 mod apply;

@@ -197,8 +197,8 @@ impl Plan {
         self.scenario == Scenario::AnyLeader
     }
 
-    /// How many partitions clients look at, whether they are there or not: those of the data, then those of the topic that
-    /// comes and goes.
+    /// How many partitions clients look at, whether they are there or not: those of the data, then
+    /// those of the topic that comes and goes.
     pub(super) fn lanes(&self) -> i32 {
         self.data_partitions + if self.churns { CHURN_PARTITIONS } else { 0 }
     }
@@ -221,8 +221,9 @@ impl Plan {
         self.scenario == Scenario::StreamsGroups
     }
 
-    /// Whether consumers of a group may come back with the other protocol. The records of such a change must fit into a segment, and the
-    /// classic protocol would not follow topics that come and go.
+    /// Whether consumers of a group may come back with the other protocol. The records of such a
+    /// change must fit into a segment, and the classic protocol would not follow topics that come
+    /// and go.
     pub(super) fn migrates(&self, group: usize) -> bool {
         self.segment_bytes > 5_000
             && !self.churns
@@ -240,8 +241,8 @@ impl Plan {
         self.trims || self.retention_bytes >= 0
     }
 
-    /// What is acknowledged need not be on disks, and the power may fail: then every death counts as the loss of the end of the
-    /// logs (KIP-966), and what is committed survives one at a time.
+    /// What is acknowledged need not be on disks, and the power may fail: then every death counts
+    /// as the loss of the end of the logs (KIP-966), and what is committed survives one at a time.
     pub(super) fn one_at_a_time(&self) -> bool {
         !self.flush_before_ack && self.scenario.loses_power()
     }

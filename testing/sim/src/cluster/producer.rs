@@ -64,7 +64,8 @@ impl Producer {
         }
     }
 
-    /// Everything is sent and acknowledged, and something after everything was healed, to each partition of a topic that is there.
+    /// Everything is sent and acknowledged, and something after everything was healed, to each
+    /// partition of a topic that is there.
     pub(super) fn is_done(&self, topics: impl Fn(i32) -> Option<Uuid>) -> bool {
         let done = |lane: &Lane| lane.queue.is_empty() && lane.after_healing >= LAST_BATCHES;
         (0..).zip(&self.lanes).all(|(index, lane)| match topics(index) {
@@ -75,7 +76,8 @@ impl Producer {
 }
 
 impl Lane {
-    /// Batches since the first that is not acknowledged: a leader knows the last five again, no more.
+    /// Batches since the first that is not acknowledged: a leader knows the last five again, no
+    /// more.
     fn window(&self) -> usize {
         self.queue.front().map_or(0, |first| self.written - first.number)
     }
@@ -121,8 +123,8 @@ impl World {
         let size = self.random.usize(1..60);
         let Kind::Producer(producer) = &mut self.clients[client].kind else { return };
         let of = &mut producer.lanes[lane];
-        // Messages overtake each other here, and a leader takes any sequence from a producer that it does not know: the first
-        // batch goes alone, as the first on a connection does.
+        // Messages overtake each other here, and a leader takes any sequence from a producer that
+        // it does not know: the first batch goes alone, as the first on a connection does.
         let in_flight = if of.acknowledged > 0 { in_flight } else { 1 };
         if !wanted || of.window() >= in_flight || of.after_healing >= LAST_BATCHES {
             return;
@@ -189,15 +191,16 @@ impl World {
         let Some((index, lane, at)) = found else { return Ok(()) };
         let Some(topic_id) = lane.topic_id else { return Ok(()) };
         let key = (topic_id, self.plan.lane(index as i32).1);
-        // An old batch was taken once more, as below, and a later leader that has both copies has answered with the first one.
+        // An old batch was taken once more, as below, and a later leader that has both copies has
+        // answered with the first one.
         let next = pid.and_then(|pid| self.checker.next_sequence(&key, (pid, 0)));
         let went_back = next.is_some_and(|next| next < lane.acknowledged);
         match result {
             Ok(base) => {
                 let Some(out) = lane.queue.remove(at) else { return Ok(()) };
                 let sequence = out.sequence;
-                // A leader that knows nothing of the producer, because its records are deleted, has taken an old batch once more, and
-                // refuses all that comes after the newest.
+                // A leader that knows nothing of the producer, because its records are deleted, has
+                // taken an old batch once more, and refuses all that comes after the newest.
                 let again = sequence < lane.acknowledged && base > lane.acknowledged_at;
                 if sequence >= lane.acknowledged {
                     (lane.acknowledged, lane.acknowledged_at) = (sequence + 1, base);
@@ -212,9 +215,10 @@ impl World {
                 });
                 self.checker.acknowledge(key, base, out.crc)
             }
-            // A leader that knows nothing of a producer, because its records are deleted, takes any of its sequences, perhaps
-            // a late one, and none before it any more (KIP-360). Kafka's clients begin another epoch then. In any other case the
-            // leader is wrong, unless this batch has overtaken the one before it: it is sent until it is taken.
+            // A leader that knows nothing of a producer, because its records are deleted, takes any
+            // of its sequences, perhaps a late one, and none before it any more (KIP-360). Kafka's
+            // clients begin another epoch then. In any other case the leader is wrong, unless this
+            // batch has overtaken the one before it: it is sent until it is taken.
             Err(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER)
                 if lane.acknowledged > lane.queue[at].sequence
                     || went_back

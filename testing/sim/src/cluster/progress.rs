@@ -12,7 +12,8 @@ use super::message::Key;
 use super::plan::Absence;
 use super::world::World;
 
-/// How long a straggler stays down after everything else is healed: an election of the quorum, and a session's end.
+/// How long a straggler stays down after everything else is healed: an election of the quorum, and
+/// a session's end.
 const STRAGGLER_MS: u64 = 7_000;
 
 impl World {
@@ -192,7 +193,8 @@ impl World {
         Some(process.partitions.get(&(topic.id, index))?.replica.log().end_offset())
     }
 
-    /// At the end every replica has all that was ever committed, and coordinators know the last of each group.
+    /// At the end every replica has all that was ever committed, and coordinators know the last of
+    /// each group.
     pub(super) fn check_logs(&self) -> Result<(), String> {
         for machine in &self.machines {
             let Some(process) = &machine.process else { continue };
@@ -313,7 +315,8 @@ impl World {
         let may = match self.plan.absence {
             Absence::None => false,
             Absence::Straggler => self.voters_are_whole(),
-            // What a leader has asked of the controller is on its way, and may leave nobody in sync but itself.
+            // What a leader has asked of the controller is on its way, and may leave nobody in sync
+            // but itself.
             Absence::Gone => {
                 self.voters_are_whole()
                     && self.is_spare(machine)
@@ -324,8 +327,8 @@ impl World {
         may.then_some(machine)
     }
 
-    /// Whether all other machines are up, and the controller knows them so. Whoever registers anew is in sync no more, and may have
-    /// left that to the one that is gone.
+    /// Whether all other machines are up, and the controller knows them so. Whoever registers anew
+    /// is in sync no more, and may have left that to the one that is gone.
     fn others_serve(&self, machine: usize) -> bool {
         let Some(image) = self.checker.metadata.newest() else { return false };
         self.machines.iter().filter(|of| of.id != machine).all(|of| {
@@ -333,7 +336,8 @@ impl World {
             let serves = of.process.as_ref().zip(known).is_some_and(|(process, broker)| {
                 process.stopping.is_none() && process.broker_epoch == broker.epoch && !broker.fenced
             });
-            // One that is paused sends its next heartbeat only when the pause was to end, and may be fenced before.
+            // One that is paused sends its next heartbeat only when the pause was to end, and may
+            // be fenced before.
             serves && !of.disk.stops() && of.paused_until <= self.now()
         })
     }
@@ -350,8 +354,8 @@ impl World {
         self.absent == Some(machine) && self.plan.absence == Absence::Gone
     }
 
-    /// The last machine comes back. Its silence has not gone unnoticed, unless its vote was missing too: another voter may have lost
-    /// its disk.
+    /// The last machine comes back. Its silence has not gone unnoticed, unless its vote was missing
+    /// too: another voter may have lost its disk.
     pub(super) fn straggler_comes(&mut self, machine: usize) -> Result<(), String> {
         let image = self.checker.metadata.newest();
         let broker = image.and_then(|image| image.broker(machine as i32));

@@ -4,10 +4,12 @@
 //!
 //! What a follower takes of a leader's answer.
 //!
-//! Logs that a follower cuts or begins anew because its leader has others. As in `broker::partition::following`, the lock is let go
-//! between the steps, and who has hundreds of them is busy for long: anything may happen meanwhile.
+//! Logs that a follower cuts or begins anew because its leader has others. As in
+//! `broker::partition::following`, the lock is let go between the steps, and who has hundreds of
+//! them is busy for long: anything may happen meanwhile.
 //!
-//! Who is in sync: leaders' proposals on their way to the controller, as `broker::replication::isr` sends them.
+//! Who is in sync: leaders' proposals on their way to the controller, as `broker::replication::isr`
+//! sends them.
 //!
 //! Throttles of replication, as `broker::throttle` applies what [`replica::throttle`] decides.
 
@@ -35,7 +37,8 @@ use super::world::World;
 const FETCH_TIMEOUT_MS: u64 = 400;
 /// Pause before a partition is asked for again that could not be fetched.
 pub(super) const BACKOFF_MS: u64 = 40;
-/// Longest wait for this machine's own disk before a fetch goes out without those partitions that are not flushed.
+/// Longest wait for this machine's own disk before a fetch goes out without those partitions that
+/// are not flushed.
 const FLUSH_WAIT_MS: u64 = 500;
 /// How long a step takes at most when the disk has much else to do.
 const LONG_STEP_MS: u64 = 700;
@@ -323,7 +326,8 @@ impl World {
                         self.look_at_gate(machine);
                         return Ok(None);
                     }
-                    // Nothing that a network or a disk does can lead to this: a CRC is over everything.
+                    // Nothing that a network or a disk does can lead to this: a CRC is over
+                    // everything.
                     Err(error) => return Err(format!("machine {machine}, {}: {error}", key.1)),
                 }
             }
@@ -413,7 +417,8 @@ impl World {
         }
     }
 
-    /// Proposes what is due, of all partitions or of those whose followers have caught up. One batch at a time.
+    /// Proposes what is due, of all partitions or of those whose followers have caught up. One
+    /// batch at a time.
     pub(super) fn propose_isr(&mut self, machine: usize, all: bool) -> Result<(), String> {
         self.withdraw(machine);
         let (now, _) = self.clocks(machine);
@@ -450,7 +455,8 @@ impl World {
             partition: key.1,
             leader_epoch: proposal.leader_epoch,
             partition_epoch: proposal.partition_epoch,
-            // As `broker::replication::alter_partition`: its own registration is this broker's to fill in.
+            // As `broker::replication::alter_partition`: its own registration is this broker's to
+            // fill in.
             isr: proposal.isr.iter().map(|of| if of.0 == own.0 { own } else { *of }).collect(),
         };
         let changes: Vec<IsrChange> = proposals.iter().map(change).collect();
@@ -519,7 +525,8 @@ impl World {
         if careless { &[] } else { &hosted.replica.assignment().isr }
     }
 
-    /// A leader holds a follower back: never one that is in sync, which would keep everybody waiting, and lose its place.
+    /// A leader holds a follower back: never one that is in sync, which would keep everybody
+    /// waiting, and lose its place.
     pub(super) fn holds_back(&mut self, hosted_isr: &[i32], (leader, follower): (usize, usize)) {
         self.report.held_back += 1;
         if hosted_isr.contains(&(follower as i32)) {
@@ -528,7 +535,8 @@ impl World {
         }
     }
 
-    /// Bytes of a partition that may go to a follower now, and one batch in any case unless there are none.
+    /// Bytes of a partition that may go to a follower now, and one batch in any case unless there
+    /// are none.
     pub(super) fn may_send(&self, machine: usize, hosted: &Hosted, to: usize) -> usize {
         let limits = self.limits_of_sending(hosted, to);
         let Some(process) = self.machines[machine].process.as_ref().filter(|_| limits.any()) else {

@@ -21,13 +21,16 @@ pub enum Scenario {
     Reassignments,
     /// Leaders, of partitions and of the quorum, change without a cause.
     Elections,
-    /// A topic is deleted and made anew under the same name, and given more partitions, while others go on.
+    /// A topic is deleted and made anew under the same name, and given more partitions, while
+    /// others go on.
     Topics,
     /// Partitions move, and disks are filled anew, at a bounded rate.
     Throttles,
-    /// The power fails everywhere, a disk is lost with it, and whoever is there may lead: `unclean.leader.election.enable`.
+    /// The power fails everywhere, a disk is lost with it, and whoever is there may lead:
+    /// `unclean.leader.election.enable`.
     AnyLeader,
-    /// Transactional producers die, take one another's place, and are slow, while their coordinators and partitions change leaders.
+    /// Transactional producers die, take one another's place, and are slow, while their
+    /// coordinators and partitions change leaders.
     Transactions,
     /// The groups are streams groups, and their coordinators die and change.
     StreamsGroups,

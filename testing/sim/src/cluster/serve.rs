@@ -72,7 +72,8 @@ impl World {
         Ok(())
     }
 
-    /// The partition that is asked for. A mistake on purpose takes what has the name when the topic is another.
+    /// The partition that is asked for. A mistake on purpose takes what has the name when the topic
+    /// is another.
     fn by_name(&self, machine: usize, key: Key) -> Key {
         let process = self.machines[machine].process.as_ref();
         let process = process.filter(|_| self.has(Mistake::ServesByName));
@@ -117,7 +118,8 @@ impl World {
         Ok(Records { high_watermark, start, bytes })
     }
 
-    /// As `broker::partition` does for DeleteRecords: nothing goes that is not committed, and it is durable at once.
+    /// As `broker::partition` does for DeleteRecords: nothing goes that is not committed, and it is
+    /// durable at once.
     fn delete_records(
         &mut self,
         machine: usize,
@@ -303,7 +305,8 @@ impl World {
         Ok(())
     }
 
-    /// Something of a partition has changed: answers who waits for that, and begins what a new role asks for.
+    /// Something of a partition has changed: answers who waits for that, and begins what a new role
+    /// asks for.
     pub(super) fn react_to(&mut self, machine: usize, key: Key, changed: Changed) {
         if changed.committed {
             self.holders_have_all(machine, key);
@@ -314,7 +317,8 @@ impl World {
         let Some(process) = &mut of.process else { return };
         let Some(hosted) = process.partitions.get_mut(&key) else { return };
         of.disk.look(|| match changed.role && hosted.replica.is_leader() {
-            // Alone it takes what it has for committed at once: its election is looked at before that.
+            // Alone it takes what it has for committed at once: its election is looked at before
+            // that.
             true => self.checker.leads(machine, key, hosted),
             false => self.checker.looked_at(machine, key, hosted),
         });

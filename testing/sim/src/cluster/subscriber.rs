@@ -1,12 +1,15 @@
 //! [`Subscriber`]: a consumer in a group with the new protocol. It has the partitions that the coordinator gives it, commits their
-//! offsets, and goes now and then, also without a word. In some groups it comes back with the classic protocol, and the other way round.
+//! offsets, and goes now and then, also without a word. In some groups it comes back with the
+//! classic protocol, and the other way round.
 //!
 //! What a [`super::subscriber::Subscriber`] asks, and what it does with the answers.
 //!
-//! A [`Subscriber`] that uses the classic protocol. Before it joins it gives up what it has, as most old consumers do.
+//! A [`Subscriber`] that uses the classic protocol. Before it joins it gives up what it has, as
+//! most old consumers do.
 //!
-//! Subscribers as members of a streams group. Their application has one subtopology without state that reads the data, so a task is a
-//! partition, and all that is checked of consumer groups holds for it. Their heartbeats are translated at the coordinator.
+//! Subscribers as members of a streams group. Their application has one subtopology without state
+//! that reads the data, so a task is a partition, and all that is checked of consumer groups holds
+//! for it. Their heartbeats are translated at the coordinator.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -45,7 +48,8 @@ pub(super) const JOIN_MS: u64 = 4_000;
 const SESSION_MS: i32 = 1_200;
 const SUBTOPOLOGY: &str = "0";
 
-/// A member of a group; every offset that it commits is greater by one than what was committed before.
+/// A member of a group; every offset that it commits is greater by one than what was committed
+/// before.
 pub(super) struct Subscriber {
     pub(super) group: usize,
     number: usize,
@@ -293,12 +297,14 @@ impl Subscriber {
         (self.epoch > 0 && self.after_healing >= LAST_BEATS).then_some((self.epoch, &self.owned))
     }
 
-    /// Whether it waits for the answer to a request. Otherwise it has closed the connection, and the request is read no more.
+    /// Whether it waits for the answer to a request. Otherwise it has closed the connection, and
+    /// the request is read no more.
     pub(super) fn awaits(&self, id: u64) -> bool {
         self.asked.is_some_and(|(asked, ..)| asked == id)
     }
 
-    /// Whether it has said that it goes, for a while or for good. Before that it has given up its partitions.
+    /// Whether it has said that it goes, for a while or for good. Before that it has given up its
+    /// partitions.
     pub(super) fn goes(&self) -> bool {
         matches!(self.asked, Some((_, _, Wanted::Leave | Wanted::Pause)))
     }
@@ -331,7 +337,8 @@ impl Subscriber {
     }
 
     fn heartbeat(&self) -> ConsumerGroupHeartbeatRequest {
-        // After an answer that was lost it says everything, as Kafka's consumers do, and is told everything again.
+        // After an answer that was lost it says everything, as Kafka's consumers do, and is told
+        // everything again.
         let is_full = self.epoch == 0 || self.is_unsure;
         let topics = vec![DATA_TOPIC.into(), CHURN_TOPIC.into()];
         let mut owned: BTreeMap<_, Vec<i32>> = BTreeMap::new();
@@ -475,7 +482,8 @@ impl Subscriber {
         }
     }
 
-    /// It is in a generation. A leader gives everybody about as much; without one the coordinator does.
+    /// It is in a generation. A leader gives everybody about as much; without one the coordinator
+    /// does.
     pub(super) fn joined(&mut self, answer: JoinAnswer, partitions: i32) {
         let mut assignments = HashMap::new();
         if answer.leader == answer.member_id {

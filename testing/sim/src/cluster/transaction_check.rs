@@ -97,7 +97,8 @@ impl TransactionChecker {
         Err(format!("transaction {number} was {before}, and {by} shows it {now}"))
     }
 
-    /// A client is given a producer id and epoch; by InitProducerId, nobody else may write with an older one from now on.
+    /// A client is given a producer id and epoch; by InitProducerId, nobody else may write with an
+    /// older one from now on.
     pub(super) fn given(
         &mut self,
         client: usize,
@@ -128,7 +129,8 @@ impl TransactionChecker {
         ));
     }
 
-    /// A group's offset is read: that of the last committed transaction. All that were begun before `before` have ended.
+    /// A group's offset is read: that of the last committed transaction. All that were begun before
+    /// `before` have ended.
     pub(super) fn offset_read(
         &mut self,
         of: usize,

@@ -122,8 +122,9 @@ impl World {
         let Kind::Transactor(of) = &mut self.clients[client].kind else { return };
         let is_new = finalized.raises_epoch() && !of.is_old;
         if is_new && of.has_used_epoch {
-            // As Kafka's producer and ours do when they change to version 2: a partition that has no marker of the last transaction
-            // yet would take records of the same epoch for part of it.
+            // As Kafka's producer and ours do when they change to version 2: a partition that has
+            // no marker of the last transaction yet would take records of the same epoch for part
+            // of it.
             of.todo = VecDeque::from([Todo::Initialize(Some(of.producer))]);
             return;
         }

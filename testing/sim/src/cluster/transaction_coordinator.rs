@@ -3,7 +3,8 @@
 //!
 //! What a broker is asked for transactions, and whom it sends the question on to.
 //!
-//! What a coordinator of transactions wants to be done, as `broker::transactions` does it around [`transactions::Coordinator`].
+//! What a coordinator of transactions wants to be done, as `broker::transactions` does it around
+//! [`transactions::Coordinator`].
 
 use std::collections::VecDeque;
 
@@ -66,7 +67,8 @@ impl World {
         Now { monotonic_ms: u64::try_from(monotonic).unwrap_or(0), wall_ms }
     }
 
-    /// The level of `transaction.version` that a machine knows of: each hears of a new one at its own time.
+    /// The level of `transaction.version` that a machine knows of: each hears of a new one at its
+    /// own time.
     fn transaction_version(&self, machine: usize) -> TransactionVersion {
         self.plan.transactions.version(self.now(), 170 * machine as u64)
     }
@@ -78,7 +80,8 @@ impl World {
         }
     }
 
-    /// This machine leads the partition under another epoch than before, or (`None`) leads it no more.
+    /// This machine leads the partition under another epoch than before, or (`None`) leads it no
+    /// more.
     pub(super) fn take_transactions(&mut self, machine: usize, key: Key, epoch: Option<i32>) {
         let Some(process) = self.process(machine) else { return };
         let Some(hosted) = process.partitions.get_mut(&key) else { return };
@@ -98,7 +101,8 @@ impl World {
         }
     }
 
-    /// What the leader before has written and nobody has committed may be lost again, so it is read when it is committed.
+    /// What the leader before has written and nobody has committed may be lost again, so it is read
+    /// when it is committed.
     pub(super) fn load_transactions(&mut self, machine: usize, key: Key) -> Result<(), String> {
         let now = self.transactions_now(machine);
         let (cluster, settings) = (self.transaction_version(machine), self.transaction_settings());
@@ -226,8 +230,8 @@ impl World {
         }
     }
 
-    /// Before version 2 nothing says which of a producer's transactions a request belongs to. A connection that was given up hardly ever
-    /// delivers one so late, so here it never does.
+    /// Before version 2 nothing says which of a producer's transactions a request belongs to. A
+    /// connection that was given up hardly ever delivers one so late, so here it never does.
     fn comes_too_late(&self, from: usize, message: &TransactionMessage) -> bool {
         use TransactionMessage as M;
         if let M::Mark { id, mark, .. } = message {
@@ -246,8 +250,8 @@ impl World {
         self.send(machine, to, Message::Transaction(Box::new(answer)));
     }
 
-    /// As in the broker's API, no partition is added or verified that the coordinator's metadata lacks: it would take that one for
-    /// deleted, and send it no marker.
+    /// As in the broker's API, no partition is added or verified that the coordinator's metadata
+    /// lacks: it would take that one for deleted, and send it no marker.
     fn knows_partitions(&mut self, machine: usize, ask: &Ask) -> Result<(), ErrorCode> {
         let partitions = match ask {
             Ask::Add { partitions, .. } => partitions.as_slice(),
@@ -394,7 +398,8 @@ impl World {
         self.append_checked(machine, key, &batch, Check::Coordinator(None))
     }
 
-    /// What a coordinator of long ago has left: producers that have gone through almost all of their epochs.
+    /// What a coordinator of long ago has left: producers that have gone through almost all of
+    /// their epochs.
     pub(super) fn write_old_ids(&mut self, machine: usize, key: Key) {
         let (_, wall) = self.clocks(machine);
         let records = (0..self.plan.transactions.ids).filter_map(|number| {

@@ -7,10 +7,12 @@ use transactions::{Answer, Producer, TopicPartition, TransactionVersion};
 
 use super::message::{GroupOffsets, Key};
 
-/// A message about transactions; `id` names a request at its sender, and comes back with the answer.
+/// A message about transactions; `id` names a request at its sender, and comes back with the
+/// answer.
 #[derive(Debug, Clone)]
 pub(super) enum TransactionMessage {
-    /// For the coordinator of a transactional id, from its producer or from the leader of a partition.
+    /// For the coordinator of a transactional id, from its producer or from the leader of a
+    /// partition.
     Ask {
         id: u64,
         key: Key,

@@ -1,7 +1,7 @@
 //! Transaction handling on partition leaders.
 //!
-//! Before a partition takes the first records of a transaction, its leader asks the transaction's coordinator, as
-//! `broker::transactions::verify` does.
+//! Before a partition takes the first records of a transaction, its leader asks the transaction's
+//! coordinator, as `broker::transactions::verify` does.
 //!
 //! How the partitions of a transaction learn its end: markers on their way, and in the logs.
 
@@ -219,7 +219,8 @@ impl World {
         }
     }
 
-    /// Sends markers to the leaders of their partitions. Gives what follows from what is known at once.
+    /// Sends markers to the leaders of their partitions. Gives what follows from what is known at
+    /// once.
     pub(super) fn send_markers(&mut self, machine: usize, key: Key, markers: &Markers) -> Outputs {
         let now = self.transactions_now(machine);
         let Some(process) = self.process(machine) else { return Vec::new() };

@@ -24,7 +24,8 @@ pub(super) struct TransactionPlan {
 }
 
 impl TransactionPlan {
-    /// For a run that is planned otherwise. What was deleted, or lost in an unclean election, cannot be read whole.
+    /// For a run that is planned otherwise. What was deleted, or lost in an unclean election,
+    /// cannot be read whole.
     pub(super) fn of(plan: &Plan, random: &fastrand::Rng) -> Self {
         let is_theirs = plan.scenario == Scenario::Transactions;
         // Runs without transactions are what they would be if there were none.

@@ -121,7 +121,8 @@ impl World {
     }
 }
 
-/// The whole batches from `position` on, each with whether a reader shows it: no markers and nothing aborted, as Kafka's consumers pick them.
+/// The whole batches from `position` on, each with whether a reader shows it: no markers and
+/// nothing aborted, as Kafka's consumers pick them.
 pub(super) fn pick(position: i64, stable: Stable) -> Vec<(Batch, bool)> {
     let Stable { bytes, mut aborted, .. } = stable;
     aborted.sort_by_key(|of| of.first_offset);

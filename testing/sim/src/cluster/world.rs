@@ -23,7 +23,8 @@ use super::{Bug, FAULTS_MS, HEAL_MS, Mistake, Report, Scenario};
 use crate::network::{Network, Weather};
 use crate::seams::Seeded;
 
-/// Answers of the active controller that have not been sent yet: machine, who asked, request, answer.
+/// Answers of the active controller that have not been sent yet: machine, who asked, request,
+/// answer.
 pub(super) type Replies = Arc<Mutex<Vec<(usize, usize, u64, Reply)>>>;
 
 /// Everything that there is.
@@ -56,7 +57,8 @@ pub(super) struct World {
     pub(super) voter_requests: Arc<()>,
     /// `min.insync.replicas` in the files that brokers read when they start.
     pub(super) started_with: usize,
-    /// If changelogs are compacted only while they end with a whole commit: where the last one ends in each.
+    /// If changelogs are compacted only while they end with a whole commit: where the last one ends
+    /// in each.
     pub(super) commit_ends: Option<BTreeMap<Key, i64>>,
 }
 
@@ -217,8 +219,9 @@ impl World {
         Err(format!("no progress within {within} ms after everything was healed: {what}"))
     }
 
-    /// How long the cluster has to get on. Where replicas are filled at a bounded rate, also the time that it takes one machine
-    /// to be filled with all there is, twice: what was copied may be given to another before it counts.
+    /// How long the cluster has to get on. Where replicas are filled at a bounded rate, also the
+    /// time that it takes one machine to be filled with all there is, twice: what was copied may be
+    /// given to another before it counts.
     fn heal_ms(&self) -> u64 {
         let Some(throttle) = self.plan.throttle else { return HEAL_MS };
         let processes = self.machines.iter().filter_map(|machine| machine.process.as_ref());
@@ -372,9 +375,10 @@ impl World {
             Message::QuorumRequest { .. } | Message::QuorumResponse { .. } => {
                 self.quorum_hears(from, to, message)
             }
-            // A dead process's registration that arrives after its successor's costs eligibility, because it remembers less: safe,
-            // but a partition may be left without anybody to lead it. A connection that dies with its process hardly ever
-            // delivers one so late, so here it never does.
+            // A dead process's registration that arrives after its successor's costs eligibility,
+            // because it remembers less: safe, but a partition may be left without anybody to lead
+            // it. A connection that dies with its process hardly ever delivers one so late, so here
+            // it never does.
             Message::Call { call: Call::Register { incarnation, .. }, .. }
                 if self.process(from).is_none_or(|process| process.incarnation != incarnation) =>
             {

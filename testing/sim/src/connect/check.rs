@@ -64,7 +64,8 @@ impl Checker {
 }
 
 impl World {
-    /// The machines whose process takes itself for the leader, but for one that is handling an event.
+    /// The machines whose process takes itself for the leader, but for one that is handling an
+    /// event.
     pub(super) fn leaders(&self) -> impl Iterator<Item = usize> {
         self.machines.iter().filter_map(|machine| {
             let process = machine.process.as_ref()?;
@@ -95,7 +96,8 @@ impl World {
         Ok(false)
     }
 
-    /// Every job runs once and commits, nothing else runs, the workers are balanced, and all know the one leader.
+    /// Every job runs once and commits, nothing else runs, the workers are balanced, and all know
+    /// the one leader.
     fn check_in_order(&self) -> Checked {
         let leader = self.leaders().next().ok_or("there is no leader")?;
         let mut missing = self.configs.work(self.configs.end());

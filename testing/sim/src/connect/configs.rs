@@ -39,7 +39,8 @@ impl ConfigTopic {
         self.states.len() - 1
     }
 
-    /// Creates, deletes or changes a connector, or writes a record that changes none, such as a session key.
+    /// Creates, deletes or changes a connector, or writes a record that changes none, such as a
+    /// session key.
     pub(super) fn change(&mut self, random: &mut Rng) {
         let (mut state, version) = (self.states[self.end()], self.states.len());
         let connector = &mut state[random.usize(..NAMES)];

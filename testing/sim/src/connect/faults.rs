@@ -10,7 +10,8 @@ use crate::network::{Network, Weather};
 pub(super) const FAULTS: u32 = 25;
 const LONG_OUTAGE_MS: u64 = 10 * 60 * 1000;
 
-/// A pause that begins right after the worker has sent a heartbeat, so that it reads an old answer when it wakes.
+/// A pause that begins right after the worker has sent a heartbeat, so that it reads an old answer
+/// when it wakes.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Ambush {
     pause_ms: u64,

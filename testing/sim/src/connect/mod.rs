@@ -1,5 +1,6 @@
-//! Connect workers that share connectors and tasks, from a seed: the product's [`connect_group::Member`] in each worker, and
-//! the product's [`groups::Coordinator`] in the broker.
+//! Connect workers that share connectors and tasks, from a seed: the product's
+//! [`connect_group::Member`] in each worker, and the product's [`groups::Coordinator`] in the
+//! broker.
 //!
 //! | module | what |
 //! |---|---|
@@ -12,8 +13,9 @@
 //! | `faults` | kills, pauses, partitions, failovers, config changes and coordinator outages |
 //! | `check` | what must never happen, and what must hold after healing |
 //!
-//! Not simulated: a replaced coordinator that still answers heartbeats, and a JoinGroup that arrives after a later one of the
-//! same worker. The group protocol protects against neither. Nor are the locks that a worker's tasks share with its membership.
+//! Not simulated: a replaced coordinator that still answers heartbeats, and a JoinGroup that
+//! arrives after a later one of the same worker. The group protocol protects against neither. Nor
+//! are the locks that a worker's tasks share with its membership.
 
 mod check;
 mod client;
@@ -67,7 +69,8 @@ impl Report {
     }
 }
 
-/// Runs one to six workers, mostly three, with 40 connectors and 100 tasks. With `trace` events are written to standard error.
+/// Runs one to six workers, mostly three, with 40 connectors and 100 tasks. With `trace` events are
+/// written to standard error.
 ///
 /// # Errors
 /// The first broken promise; its step is the simulation's time in milliseconds.

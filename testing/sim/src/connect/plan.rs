@@ -41,7 +41,8 @@ impl Plan {
         self.settings.rebalance_timeout_ms.into()
     }
 
-    /// How long the workers have after healing: for slow stops and lost requests from before, and the delay for a missing worker.
+    /// How long the workers have after healing: for slow stops and lost requests from before, and
+    /// the delay for a missing worker.
     pub(super) fn healing_ms(&self) -> u64 {
         4 * self.rebalance_ms() + 8 * self.session_ms() + u64::from(self.settings.max_delay_ms)
     }

@@ -1,6 +1,8 @@
-//! A worker's machine and process: passes events to the product's [`Member`], and carries out its actions.
+//! A worker's machine and process: passes events to the product's [`Member`], and carries out its
+//! actions.
 //!
-//! Connectors and tasks on a worker. Each reads a source from its committed position on, whenever the member lets it.
+//! Connectors and tasks on a worker. Each reads a source from its committed position on, whenever
+//! the member lets it.
 
 use std::collections::BTreeMap;
 

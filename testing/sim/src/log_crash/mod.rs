@@ -1,12 +1,16 @@
 //! A partition's log through crashes.
 //!
-//! Random appends, flushes, truncations, deletions, checkpoints, clean stops, kills and power failures; after each end the log is
-//! opened anew and compared with what was written. The rules:
-//! - every record before the end of the last flush is there, byte for byte, and after a kill every record that was written;
-//! - what is there beyond it is a prefix of what was appended: one value an offset, no gap, no garbage;
+//! Random appends, flushes, truncations, deletions, checkpoints, clean stops, kills and power
+//! failures; after each end the log is opened anew and compared with what was written. The rules:
+//! - every record before the end of the last flush is there, byte for byte, and after a kill every
+//!   record that was written;
+//! - what is there beyond it is a prefix of what was appended: one value an offset, no gap, no
+//!   garbage;
 //! - the log knows under which leader epoch each record was written;
-//! - it knows of each producer what its batches say: the next one is taken, the last one is known again, and so is the running transaction;
-//! - consumers that read committed records see what was committed, and nothing else, up to the first transaction that runs;
+//! - it knows of each producer what its batches say: the next one is taken, the last one is known
+//!   again, and so is the running transaction;
+//! - consumers that read committed records see what was committed, and nothing else, up to the
+//!   first transaction that runs;
 //! - the log goes on at its end.
 //!
 //! Then another log, which is compacted: [`compacted`].

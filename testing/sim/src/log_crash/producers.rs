@@ -59,8 +59,9 @@ impl Known {
         state.epoch == self.epoch && is_last && is_marker && is_running
     }
 
-    /// Epoch and first sequence number of its next batch. A log that was begun anew may have forgotten a producer, and learned of it again from a
-    /// marker alone: then the producer has to begin anew as well.
+    /// Epoch and first sequence number of its next batch. A log that was begun anew may have
+    /// forgotten a producer, and learned of it again from a marker alone: then the producer has to
+    /// begin anew as well.
     pub(super) fn next(&self, producer: i64, start: i64) -> (i16, i32) {
         match &self.last {
             Some(last) if last.base_offset < start && is_transactional(producer) => {
@@ -103,7 +104,8 @@ impl Run {
         Ok(())
     }
 
-    /// A producer's next batch is taken, and its last one is known again if it is in the log. Nobody writes outside of a transaction.
+    /// A producer's next batch is taken, and its last one is known again if it is in the log.
+    /// Nobody writes outside of a transaction.
     fn check_next_of(&self, producer: i64, known: &Known) -> Result<(), String> {
         let Some(last) = known.last else { return Ok(()) };
         let (start, producers) = (self.log.start_offset(), self.log.producers());

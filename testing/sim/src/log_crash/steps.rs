@@ -134,7 +134,8 @@ impl Run {
         Ok(())
     }
 
-    /// What was written since the last sync does not reach the disk: one of two flushes is told so. The process ends.
+    /// What was written since the last sync does not reach the disk: one of two flushes is told so.
+    /// The process ends.
     fn fail_to_sync(&mut self) -> Result<(), String> {
         self.append()?;
         let plans = [self.log.plan_flush(), self.log.plan_flush()];

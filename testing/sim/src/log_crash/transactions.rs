@@ -10,8 +10,8 @@ use storage::producers::{SequenceCheck, Verification};
 use super::Run;
 use super::steps::PRODUCERS;
 
-/// Producers whose every batch is one of a transaction; their ids follow those of the others. The markers of the second one raise its
-/// epoch, as from `transaction.version` 2 on.
+/// Producers whose every batch is one of a transaction; their ids follow those of the others. The
+/// markers of the second one raise its epoch, as from `transaction.version` 2 on.
 pub(super) const TRANSACTIONAL: i64 = 2;
 
 pub(super) fn is_transactional(producer: i64) -> bool {
@@ -29,7 +29,8 @@ impl Run {
         self.random.i64(-1..PRODUCERS + TRANSACTIONAL)
     }
 
-    /// As the produce handler does before the first batch of a transaction; the coordinator always agrees.
+    /// As the produce handler does before the first batch of a transaction; the coordinator always
+    /// agrees.
     fn verify(&mut self, batch: &Batch) -> Option<Verification> {
         let header = batch.header();
         if !header.is_transactional() {
@@ -111,7 +112,8 @@ impl Run {
         let mut aborted = aborted.map_err(|error| error.to_string())?.unwrap_or_default();
         aborted.sort_by_key(|transaction| std::cmp::Reverse(transaction.first_offset));
         let mut aborting = HashSet::new();
-        // Whole ones: that which holds the first offset comes, that which holds the last one does not.
+        // Whole ones: that which holds the first offset comes, that which holds the last one does
+        // not.
         let returned = range.start + 1..=range.end;
         let batches = self.batches.range(..range.end);
         let batches = batches.filter(|(_, of)| returned.contains(&of.header().next_offset()));

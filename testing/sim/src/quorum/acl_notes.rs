@@ -1,4 +1,5 @@
-//! Some notes also create and delete ACLs, so that what holds for every acknowledged note holds for these.
+//! Some notes also create and delete ACLs, so that what holds for every acknowledged note holds for
+//! these.
 
 use quorum::controller::{Controller, CreateAcls, DeleteAcls, Entropy};
 use quorum::{Command, MetadataImage, MetadataRecord};

@@ -19,8 +19,9 @@ pub(crate) struct Checker {
 }
 
 impl Checker {
-    /// A node may answer: when it is the first time in its epoch, it has everything that was answered in epochs before. (It
-    /// may have been replaced already without knowing it: then the newer leader's answers are not its concern.)
+    /// A node may answer: when it is the first time in its epoch, it has everything that was
+    /// answered in epochs before. (It may have been replaced already without knowing it: then the
+    /// newer leader's answers are not its concern.)
     pub(crate) fn answers(&mut self, node: &QuorumNode) -> Result<(), String> {
         if self.active.insert(node.epoch()) { self.has_all(node, node.epoch()) } else { Ok(()) }
     }

@@ -58,8 +58,8 @@ impl Fault {
         Ok(())
     }
 
-    /// A new leader is cut off: before its first frame arrives anywhere, while it hands on what it had from before, or when
-    /// it has much that others do not have.
+    /// A new leader is cut off: before its first frame arrives anywhere, while it hands on what it
+    /// had from before, or when it has much that others do not have.
     pub(super) fn ambush(world: &mut World, leader: usize) {
         let delay = match world.random.u8(..4) {
             0 => world.random.u64(0..15),
@@ -101,8 +101,8 @@ impl Fault {
         world.say(|| format!("{victim} is {} until {until}", if deaf { "deaf" } else { "mute" }));
     }
 
-    /// A voter comes back with an empty disk. One at a time, until the administrator has put it in again: more than that no
-    /// quorum survives.
+    /// A voter comes back with an empty disk. One at a time, until the administrator has put it in
+    /// again: more than that no quorum survives.
     fn lose_disk(world: &mut World) -> Result<(), String> {
         if !world.plan.directories_known || !Admin::is_idle(world) {
             return Ok(());
@@ -118,14 +118,16 @@ impl Fault {
         Ok(())
     }
 
-    /// Everything is healed but one voter, which never comes back. Then the administrator may ask for what would leave the quorum
-    /// without a majority: to remove one that lives, or to add a node that never votes.
+    /// Everything is healed but one voter, which never comes back. Then the administrator may ask
+    /// for what would leave the quorum without a majority: to remove one that lives, or to add a
+    /// node that never votes.
     pub(super) fn lose_voter(world: &mut World) -> Result<(), String> {
         if !world.plan.loses_voter || !Admin::is_idle(world) {
             return Ok(());
         }
         let gone = world.random.usize(..world.plan.voters);
-        // Who is so far behind that it knows no other voter would need bootstrap servers, which brokers ask and these nodes have not.
+        // Who is so far behind that it knows no other voter would need bootstrap servers, which
+        // brokers ask and these nodes have not.
         let nodes = world.machines.iter().filter_map(|machine| machine.node.as_ref());
         let mut others =
             nodes.map(|node| node.voters().iter().any(|voter| voter.id != gone as i32));
@@ -147,8 +149,8 @@ impl Fault {
         world.hand_in(leader, vec![input])
     }
 
-    /// An administrator in a hurry: removes several voters at once. The quorum must not take the second before the first is
-    /// committed.
+    /// An administrator in a hurry: removes several voters at once. The quorum must not take the
+    /// second before the first is committed.
     fn burst(world: &mut World, victim: usize, until: u64) -> Result<(), String> {
         if !Admin::is_idle(world) || !world.leaders().contains(&victim) {
             return Ok(());
@@ -182,7 +184,8 @@ impl Admin {
         voters.map(|machine| machine.replica()).collect()
     }
 
-    /// Whether all machines that should vote do, and that is committed, as far as every leader knows.
+    /// Whether all machines that should vote do, and that is committed, as far as every leader
+    /// knows.
     pub(super) fn is_idle(world: &World) -> bool {
         let whole = |machine: usize| {
             let node = world.machines[machine].node.as_ref();

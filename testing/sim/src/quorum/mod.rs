@@ -1,5 +1,6 @@
-//! A whole metadata quorum from a seed: machines with disks and clocks of their own, a network that does what networks do,
-//! faults, clients, an administrator who changes the voters, and checks of everything that was promised.
+//! A whole metadata quorum from a seed: machines with disks and clocks of their own, a network that
+//! does what networks do, faults, clients, an administrator who changes the voters, and checks of
+//! everything that was promised.
 //!
 //! | module | what |
 //! |---|---|
@@ -12,7 +13,8 @@
 //! | [`row_check`] | every node has these rows as they were acknowledged |
 //! | [`check`] | [`Checker`]: what must never happen |
 //!
-//! A run has a time of faults, then everything is healed, and the quorum must get on within a bound.
+//! A run has a time of faults, then everything is healed, and the quorum must get on within a
+//! bound.
 
 mod acl_notes;
 pub(crate) mod check;
@@ -80,7 +82,8 @@ impl Report {
     }
 }
 
-/// Runs a quorum of three or five voters and one or two observers. With `trace` every event is written to standard error.
+/// Runs a quorum of three or five voters and one or two observers. With `trace` every event is
+/// written to standard error.
 ///
 /// # Errors
 /// The first broken promise; its step is the simulation's time in milliseconds.

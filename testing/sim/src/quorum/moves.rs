@@ -1,5 +1,5 @@
-//! Machines that come back at other addresses, and how nodes find each other then: by [`Places`], as in a broker, but without its
-//! connections.
+//! Machines that come back at other addresses, and how nodes find each other then: by [`Places`],
+//! as in a broker, but without its connections.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,8 @@ use quorum::raft::{Call, NoAnswer, Request, Response};
 use super::machine::{Machine, TIMING};
 use super::world::{Event, World};
 
-/// Machines that have all moved have a leader after so many election timeouts in which nothing goes wrong.
+/// Machines that have all moved have a leader after so many election timeouts in which nothing goes
+/// wrong.
 const ELECTION_TIMEOUTS: u64 = 15;
 
 /// What a process knows of where the others are.
@@ -29,8 +30,8 @@ impl World {
         address(self.machines[machine].address)
     }
 
-    /// A machine that starts alone has another address, which may have been another one's. Its configuration says where the others are
-    /// now, its metadata where they were at the beginning.
+    /// A machine that starts alone has another address, which may have been another one's. Its
+    /// configuration says where the others are now, its metadata where they were at the beginning.
     pub(super) fn move_in(&mut self, machine: usize) {
         if !self.plan.moves {
             return;
@@ -53,7 +54,8 @@ impl World {
         self.machines[machine].address = free[self.random.usize(..free.len())];
     }
 
-    /// Who gets a request to a node: the machine that listens where the node is looked for, if there is one.
+    /// Who gets a request to a node: the machine that listens where the node is looked for, if
+    /// there is one.
     pub(super) fn reach(
         &mut self,
         machine: usize,

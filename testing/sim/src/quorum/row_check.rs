@@ -1,6 +1,7 @@
 //! [`RowChecker`]: changes rows, and knows which values each may have at each offset.
 //!
-//! It goes by what was asked and answered, not by the records in the log: so it also finds a mistake that all nodes make alike.
+//! It goes by what was asked and answered, not by the records in the log: so it also finds a
+//! mistake that all nodes make alike.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -34,7 +35,8 @@ struct History {
 }
 
 impl History {
-    /// The row has the value of the last acknowledged change before the image's offset, or that of a later one without an answer.
+    /// The row has the value of the last acknowledged change before the image's offset, or that of
+    /// a later one without an answer.
     fn check(&self, image: &MetadataImage) -> Result<(), String> {
         let (found, offset, row) = (self.row.value_in(image), image.offset(), &self.row);
         let changes = self.changes.lock();

@@ -38,8 +38,8 @@ impl Row {
         USERS.into_iter().flat_map(of).collect()
     }
 
-    /// The value that the change with this number puts: an ACL has none of its own; a credential has its iterations, a token its
-    /// expiry, a quota its rate.
+    /// The value that the change with this number puts: an ACL has none of its own; a credential
+    /// has its iterations, a token its expiry, a quota its rate.
     pub(super) fn value_for(&self, number: u32) -> u32 {
         match self {
             Row::Acl(_) => 1,

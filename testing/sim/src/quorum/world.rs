@@ -20,7 +20,8 @@ use crate::seams::Seeded;
 #[derive(Debug, Clone)]
 pub(super) struct Plan {
     pub(super) voters: usize,
-    /// What all nodes are started with for ever: those that shall vote, or one that founds the cluster alone.
+    /// What all nodes are started with for ever: those that shall vote, or one that founds the
+    /// cluster alone.
     pub(super) initial_voters: Vec<Voter>,
     pub(super) compact_from_bytes: u64,
     pub(super) max_fetch_bytes: usize,
@@ -136,8 +137,8 @@ impl World {
         }
     }
 
-    /// What a machine has sent does not arrive any more. Who changes the voters in the moment in which one dies may be misled by what it
-    /// sent last: the quorum waits then until it returns.
+    /// What a machine has sent does not arrive any more. Who changes the voters in the moment in
+    /// which one dies may be misled by what it sent last: the quorum waits then until it returns.
     pub(super) fn lose_requests_of(&mut self, machine: usize) {
         let sent = |event: &Event| matches!(event, Event::Request { from, .. } if *from == machine);
         self.events.retain(|_, event| !sent(event));
@@ -421,7 +422,8 @@ impl World {
         Fault::lose_voter(self)
     }
 
-    /// Whether the healed cluster has got on: it answers, the voters are whole, and all nodes have the same.
+    /// Whether the healed cluster has got on: it answers, the voters are whole, and all nodes have
+    /// the same.
     fn is_done(&self) -> bool {
         let nodes = || self.machines.iter().filter_map(|machine| machine.node.as_ref());
         self.healed

@@ -22,9 +22,11 @@ pub(super) type Counts = BTreeMap<String, i64>;
 pub(super) enum App {
     /// Copies a topic. Where no task has state, only the group keeps two workers apart.
     Notes,
-    /// A join with a table, whose results depend on the order of its two inputs, and a windowed count that drops what is late.
+    /// A join with a table, whose results depend on the order of its two inputs, and a windowed
+    /// count that drops what is late.
     Clicks,
-    /// A stream that is joined with itself: each origin reaches a task through two repartition topics.
+    /// A stream that is joined with itself: each origin reaches a task through two repartition
+    /// topics.
     Payments,
     /// A count and a windowed count in one task, and behind them a count of the counts.
     Words,
@@ -113,7 +115,8 @@ impl App {
         }
     }
 
-    /// The counts above 0 in the last subtopology's store, if they do not depend on the order of the input.
+    /// The counts above 0 in the last subtopology's store, if they do not depend on the order of
+    /// the input.
     pub(super) fn last_counts(self, read: impl Fn(&str) -> Vec<Input>) -> Option<Counts> {
         (self == App::Words).then(|| {
             let lines: Vec<String> = read("lines").iter().map(|line| text(&line.value)).collect();

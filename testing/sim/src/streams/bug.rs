@@ -22,7 +22,8 @@ pub enum Bug {
     ResultsUnflushed,
     /// Readers of a repartition topic do not look at origins.
     OriginsIgnored,
-    /// Compaction takes the records of a commit that is unfinished, or of a worker that was replaced, before the next owner has repaired them.
+    /// Compaction takes the records of a commit that is unfinished, or of a worker that was
+    /// replaced, before the next owner has repaired them.
     CompactsUnfinished,
 }
 
@@ -39,7 +40,8 @@ impl Bug {
         Bug::CompactsUnfinished,
     ];
 
-    /// Where a fault must meet a worker for the bug to show, if it is only one point. Faults are drawn there more often.
+    /// Where a fault must meet a worker for the bug to show, if it is only one point. Faults are
+    /// drawn there more often.
     pub(super) fn point(self) -> Option<(Stage, Moment)> {
         match self {
             Bug::StoresBeforeOutcome => Some((Stage::CommitTransaction, Moment::Before)),

@@ -1,5 +1,6 @@
-//! What must hold when all input is committed. Each task is restored from its changelogs alone, and compared with one that takes the same input
-//! in the same order without faults. The app's results are compared with those of plain loops.
+//! What must hold when all input is committed. Each task is restored from its changelogs alone, and
+//! compared with one that takes the same input in the same order without faults. The app's results
+//! are compared with those of plain loops.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -66,7 +66,8 @@ impl World {
         }
     }
 
-    /// Stages that are seldom reached are met more often, and so are points that no fault has met in this run.
+    /// Stages that are seldom reached are met more often, and so are points that no fault has met
+    /// in this run.
     fn fault_at(&mut self, index: usize, now: u64) -> Option<(Stage, Moment)> {
         let (process, shared) = (&mut self.processes[index], &self.shared);
         let Some((stage, moment)) = process.worker.point.take() else {

@@ -4,8 +4,8 @@ use protocol::Str;
 use streams::simulation::replace_mark;
 use streams::{Input, Task};
 
-/// Topic and offset of every record that any worker has processed, with the one that its task had processed before. A task's mark, which is
-/// committed with its state, is its last one.
+/// Topic and offset of every record that any worker has processed, with the one that its task had
+/// processed before. A task's mark, which is committed with its state, is its last one.
 #[derive(Default)]
 pub(super) struct History(Vec<(Option<i64>, Str, i64)>);
 

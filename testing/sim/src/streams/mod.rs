@@ -1,5 +1,6 @@
-//! The workers of a Streams app, from a seed: the product's tasks, restoration and committer on a simulated [`cluster`](crate::cluster), with its
-//! replicas, compaction, and coordinators of groups and transactions.
+//! The workers of a Streams app, from a seed: the product's tasks, restoration and committer on a
+//! simulated [`cluster`](crate::cluster), with its replicas, compaction, and coordinators of groups
+//! and transactions.
 //!
 //! | module | what |
 //! |---|---|
@@ -9,8 +10,9 @@
 //! | `faults`, `point` | workers are killed or frozen at every step, lose their volumes, and are replaced |
 //! | `check`, `history` | every input record counts once, and state and results are those of a run without faults |
 //!
-//! Not simulated: changelogs that lose committed records. With transactions, the default of an app with state, a changelog is compacted at any
-//! moment. Under `at_least_once` only while it ends with a whole commit: [`Bug::CompactsUnfinished`] shows what happens otherwise.
+//! Not simulated: changelogs that lose committed records. With transactions, the default of an app
+//! with state, a changelog is compacted at any moment. Under `at_least_once` only while it ends
+//! with a whole commit: [`Bug::CompactsUnfinished`] shows what happens otherwise.
 
 mod apps;
 mod bug;

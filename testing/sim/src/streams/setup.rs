@@ -18,8 +18,9 @@ pub(super) struct Setup {
     pub(super) topology: Topology,
     pub(super) guarantee: Guarantee,
     pub(super) max_idle_ms: i64,
-    /// Some workers are of release 0.1, as during an upgrade. They know no claims and would count wrong beside another writer, so there
-    /// is one worker at a time, none is frozen, and the brokers have no faults.
+    /// Some workers are of release 0.1, as during an upgrade. They know no claims and would count
+    /// wrong beside another writer, so there is one worker at a time, none is frozen, and the
+    /// brokers have no faults.
     pub(super) is_mixed: bool,
     pub(super) bug: Option<Bug>,
 }

@@ -93,7 +93,8 @@ impl Worker {
         }
     }
 
-    /// One generation of the group. A worker that was frozen goes on until a heartbeat is refused, and commits once more after that.
+    /// One generation of the group. A worker that was frozen goes on until a heartbeat is refused,
+    /// and commits once more after that.
     async fn take_part(&self) -> Result<(), Ended> {
         let Shared { brokers, setup, .. } = &*self.shared;
         let (name, timeout_ms) = (self.volume.name.clone(), self.transaction_timeout_ms);

@@ -128,7 +128,8 @@ impl Shared {
         Ok(())
     }
 
-    /// The offsets are read first: all that was made of the input before them is in the repartition topics by then.
+    /// The offsets are read first: all that was made of the input before them is in the repartition
+    /// topics by then.
     async fn is_all_committed(&self) -> Result<(), Ended> {
         let ids = self.setup.task_ids().into_iter();
         let inputs: Vec<_> = ids.flat_map(|id| self.setup.inputs(id)).collect();

@@ -6,9 +6,11 @@ use sim::many::find_bugs;
 
 /// Of each scenario.
 const SEEDS: u64 = 5;
-/// Of those in which something that must happen does so in few runs: a topic gets partitions, a folder is removed.
+/// Of those in which something that must happen does so in few runs: a topic gets partitions, a
+/// folder is removed.
 const MORE_SEEDS: u64 = 15;
-/// A planted bug must be found within so many seeds of its scenario; `cargo xtask sim --bugs` looks for the rare ones too.
+/// A planted bug must be found within so many seeds of its scenario; `cargo xtask sim --bugs` looks
+/// for the rare ones too.
 const BUG_SEEDS: u64 = 200;
 
 #[test]
@@ -82,7 +84,8 @@ fn planted_bugs_are_found_in_streams_groups_too() {
     }
 }
 
-/// Its records were deleted, a replica with a new disk has taken an old batch once more, and the answer names the first copy.
+/// Its records were deleted, a replica with a new disk has taken an old batch once more, and the
+/// answer names the first copy.
 #[test]
 fn a_producer_goes_on_whose_sequence_has_gone_back() {
     run(Scenario::Disks, 1_225_000_469, None, false).unwrap();

@@ -1,4 +1,5 @@
-//! Lives of a process on a log directory, each ended badly: at any call, or by a kill, or by the power.
+//! Lives of a process on a log directory, each ended badly: at any call, or by a kill, or by the
+//! power.
 
 use super::workload::Workload;
 

@@ -38,7 +38,8 @@ fn every_planted_bug_is_found() {
     });
 }
 
-/// Nodes whose images differ are found by another check. This one must find them by what clients were answered.
+/// Nodes whose images differ are found by another check. This one must find them by what clients
+/// were answered.
 #[test]
 fn a_row_that_is_lost_or_comes_back_is_found() {
     for bug in TableBug::ALL {

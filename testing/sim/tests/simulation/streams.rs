@@ -1,4 +1,5 @@
-//! The workers of Streams apps from fixed seeds. More: `cargo xtask sim --scenario streams --seeds N`.
+//! The workers of Streams apps from fixed seeds. More:
+//! `cargo xtask sim --scenario streams --seeds N`.
 #![allow(clippy::print_stdout)] // how many seeds a bug takes is worth knowing
 
 use sim::streams::{Bug, Report, Stage, find, run};

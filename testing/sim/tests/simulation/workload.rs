@@ -1,5 +1,5 @@
-//! Random work on two partitions of a log directory, and the checker: what was made durable is there, what is
-//! there was written.
+//! Random work on two partitions of a log directory, and the checker: what was made durable is
+//! there, what is there was written.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -23,7 +23,8 @@ const PRODUCERS: i64 = 3;
 /// What should be in one partition.
 #[derive(Debug, Default)]
 struct Model {
-    /// Everything appended, by base offset: batch bytes from the attributes on (what the log may not change).
+    /// Everything appended, by base offset: batch bytes from the attributes on (what the log may
+    /// not change).
     batches: BTreeMap<i64, Batch>,
     end: i64,
     /// Offsets before this have been synced: they must survive.

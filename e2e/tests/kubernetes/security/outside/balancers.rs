@@ -1,4 +1,4 @@
-//! kind has no load balancers: a node answers for the addresses that the test gives to Services, as MetalLB would.
+//! Emulates MetalLB by assigning Service addresses to nodes, since kind has no load balancers.
 
 use anyhow::{Result, anyhow, ensure};
 use e2e::{node, wait};
@@ -8,7 +8,7 @@ use super::{FIRST_ADDRESS, Outside, text};
 use crate::security::{DEADLINE, NAME};
 
 impl Outside<'_> {
-    /// Gives the Services of type LoadBalancer addresses while `edit` makes them.
+    /// Assigns addresses to the LoadBalancer Services that `edit` creates.
     pub(crate) fn while_balancing(&self, edit: impl FnOnce() -> Result<()> + Send) -> Result<()> {
         let pod = |id| self.namespace.object(&format!("pod/{NAME}-{id}-0"));
         let pods = [pod(0)?, pod(1)?, pod(2)?];
@@ -21,7 +21,8 @@ impl Outside<'_> {
                 Ok(services)
             })?;
             for (service, last) in balancers.iter().zip(FIRST_ADDRESS + 1..) {
-                // The Services keep clients' addresses, so only a node with one of their pods takes traffic.
+                // The Services preserve client IPs, so only nodes with a backing pod accept
+                // traffic.
                 let id =
                     service["spec"]["selector"]["vltava.dev/broker-id"].as_str().unwrap_or("0");
                 let node = text(&pods[id.parse::<usize>()?]["spec"]["nodeName"]);

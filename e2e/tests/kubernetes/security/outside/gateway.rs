@@ -1,4 +1,5 @@
-//! kind has no gateway: HAProxy passes TLS on by the host names and backends of the operator's TLSRoutes and Ingresses.
+//! Emulates a gateway with HAProxy TLS passthrough, configured from the operator's TLSRoutes and
+//! Ingresses.
 
 use std::fmt::Write as _;
 use std::net::SocketAddr;

@@ -1,4 +1,4 @@
-//! Requests of one client, one after the other.
+//! Sequential request handling for one connection.
 
 use std::io::{BufRead, BufReader, IoSlice, Read, Write};
 use std::net::TcpStream;
@@ -11,10 +11,10 @@ use rustix::net::SendFlags;
 
 use crate::Floor;
 
-/// The front of a request: small ones come with their length in one call, large ones are read into place.
+/// Size of the first read. Small requests need one system call; large ones are read into place.
 const FRONT_BYTES: usize = 4096;
 
-/// Answers until the client goes.
+/// Serves requests until the client disconnects.
 pub(crate) fn serve(stream: &TcpStream, floor: &Floor) -> Result<()> {
     stream.set_nodelay(true)?;
     let mut input = BufReader::with_capacity(FRONT_BYTES, stream);
@@ -45,7 +45,7 @@ impl Asked {
         Ok((key, Self { header, body }))
     }
 
-    /// Decodes the request and encodes the answer to it.
+    /// Decodes the request and encodes its response.
     pub(crate) fn with<R: Request>(
         mut self,
         answer: impl FnOnce(R) -> Result<R::Response>,
@@ -71,7 +71,7 @@ fn send(mut stream: &TcpStream, answer: Vec<Segment>) -> Result<()> {
         match segment {
             Segment::File(slice) => send_file(stream, &slice)?,
             Segment::Bytes(bytes) if number == last => stream.write_all(&bytes)?,
-            // What follows leaves in the same packet.
+            // Send the next segment in the same packet.
             Segment::Bytes(bytes) => {
                 let sent = rustix::net::send(stream, &bytes, SendFlags::MORE)?;
                 stream.write_all(&bytes[sent..])?;
@@ -91,7 +91,7 @@ fn send_file(stream: &TcpStream, slice: &FileSlice) -> Result<()> {
     Ok(())
 }
 
-/// Writes all of two pieces.
+/// Writes both buffers completely.
 pub(crate) fn write_at(
     file: &std::fs::File,
     mut pieces: &mut [IoSlice<'_>],

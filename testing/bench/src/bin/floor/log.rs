@@ -1,4 +1,4 @@
-//! A partition: one file, and in memory where its batches begin.
+//! A partition: one file and an in-memory batch index.
 
 use std::fs::File;
 use std::io::IoSlice;
@@ -35,7 +35,7 @@ impl Log {
         self.batches.lock().last().map_or(0, |end| end.next_offset)
     }
 
-    /// Gives the batch its offsets and writes it; returns the first.
+    /// Assigns offsets, writes the batch and returns its base offset.
     pub(crate) fn append(&self, batch: &Batch) -> Result<i64> {
         let (mut head, body) = ([0; BATCH_OVERHEAD], &batch.bytes()[BATCH_OVERHEAD..]);
         head.copy_from_slice(&batch.bytes()[..BATCH_OVERHEAD]);
@@ -52,7 +52,7 @@ impl Log {
         Ok(end.next_offset)
     }
 
-    /// Whole batches from `offset` on, up to `max_bytes`, but one in any case when `min_one`.
+    /// Reads whole batches from `offset`, up to `max_bytes`, but at least one if `min_one` is set.
     pub(crate) fn read(
         &self,
         offset: i64,
@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn batches_are_read_as_they_were_written_with_their_offsets() {
+    fn batches_round_trip_with_offsets() {
         let dir = tempfile::tempdir().unwrap();
         let log = Log::create(&dir.path().join("log")).unwrap();
         assert!(log.read(0, 1 << 20, true).unwrap().is_none());

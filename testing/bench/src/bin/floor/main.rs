@@ -1,15 +1,15 @@
-//! The least that any broker must do, as a process of its own: how far a broker is from it is how far it is from what the machine can do.
+//! A minimal broker (the "floor") that gives a lower bound for any broker's cost on this machine.
 //!
-//! A produce request is received and decoded, the CRC of each batch is checked, it gets its offsets and goes to the page cache, and the
-//! client gets an answer. A fetch finds its batches and leaves by `sendfile`. There is one replica, one file a partition, one client in a
-//! group; nothing survives a restart. What a real broker does beyond that (duplicates, transactions, replicas, recovery, limits) costs
-//! something, and the distance to the floor says how much.
+//! Produce decodes the request, checks each batch's CRC, assigns offsets, writes to the page cache
+//! and responds. Fetch uses `sendfile`. Each partition has one replica and one file, each group has
+//! one member, and nothing survives a restart. A real broker's overhead over the floor is the cost
+//! of deduplication, transactions, replication, recovery and limits.
 //!
-//! | file | what it holds |
+//! | file | contents |
 //! |---|---|
-//! | `connection` | reads requests and writes answers, a thread a connection |
-//! | `produce_fetch` | the two that are measured |
-//! | `others` | the least that Kafka's clients want to know around them |
+//! | `connection` | request and response I/O, one thread per connection |
+//! | `produce_fetch` | the measured APIs |
+//! | `others` | stubs of the other APIs that Kafka's clients need |
 //! | `log` | a partition |
 
 mod connection;
@@ -35,7 +35,7 @@ struct Options {
     /// Port on the loopback address.
     #[arg(long)]
     port: u16,
-    /// Folder for the partitions' files.
+    /// Directory for partition files.
     #[arg(long)]
     data_dir: PathBuf,
 }
@@ -43,7 +43,7 @@ struct Options {
 /// The partitions of a topic.
 type Topic = Arc<Vec<Log>>;
 
-/// What all connections share.
+/// State shared by all connections.
 #[derive(Debug)]
 struct Floor {
     port: u16,

@@ -1,4 +1,4 @@
-//! What Kafka's clients ask around produce and fetch: who serves what, and the steps of a group with one member.
+//! Supporting APIs: discovery, and coordination of single-member groups.
 
 use std::sync::Arc;
 
@@ -34,7 +34,7 @@ const NODE_ID: i32 = 1;
 const MEMBER: Str = Str::from_static("member");
 const HOST: Str = Str::from_static("127.0.0.1");
 
-/// What is served, and in which versions: those that name topics, not their ids.
+/// Supported APIs, limited to versions that identify topics by name.
 const SERVED: [(ApiKey, i16, i16); 14] = [
     (ApiKey::Produce, 9, 9),
     (ApiKey::Fetch, 12, 12),
@@ -53,7 +53,7 @@ const SERVED: [(ApiKey, i16, i16); 14] = [
 ];
 
 impl Floor {
-    /// The answer to any request.
+    /// Dispatches a request and returns the response.
     pub(crate) fn answer(&self, request: Bytes) -> Result<Vec<Segment>> {
         let (key, asked) = Asked::new(request)?;
         let version = asked.header.api_version;
@@ -62,7 +62,7 @@ impl Floor {
         };
         if !SERVED.iter().any(is_served) {
             if key == ApiKey::ApiVersions {
-                // The client asks again with a version that is served.
+                // The client retries with a supported version.
                 return asked.reply(key, 0, &versions(ErrorCode::UNSUPPORTED_VERSION));
             }
             bail!("{key:?} {version} is not served");
@@ -153,7 +153,7 @@ impl Floor {
     }
 
     fn list_offsets(&self, request: ListOffsetsRequest) -> ListOffsetsResponse {
-        /// Kafka's value for the first offset; all others are taken for the last.
+        /// Kafka's sentinel for the earliest offset. Any other value is treated as latest.
         const EARLIEST: i64 = -2;
         let topics = request.topics.into_iter().map(|topic| {
             let logs = self.topic(&topic.name);

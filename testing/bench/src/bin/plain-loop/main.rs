@@ -1,7 +1,7 @@
-//! The least that a sink does: it reads a partition with our client and writes its values to OpenSearch or S3. It keeps no offsets, and
-//! ends at the first failure.
+//! A minimal sink that copies a partition's values to OpenSearch or S3. It commits no offsets and
+//! exits on the first error.
 //!
-//! When it has written everything it prints `done` and stays, so that its CPU time and memory can be read.
+//! When finished, it prints `done` and keeps running so that its CPU time and memory can be read.
 #![allow(clippy::print_stdout)] // a command line tool
 
 mod s3;
@@ -15,7 +15,7 @@ use client::{
     AutoOffsetReset, Client, ClientConfig, Consumer, ConsumerConfig, ConsumerRecord, TopicPartition,
 };
 
-/// As the worker has it.
+/// The same allocator as the worker.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -24,7 +24,7 @@ struct Options {
     bootstrap: String,
     topic: String,
     records: u64,
-    /// Whether each value is parsed and written anew. It is also the name of the index or the folder.
+    /// Whether each value is parsed and re-serialized. Also the index or directory name.
     #[arg(value_parser = ["parse", "copy"])]
     mode: String,
     #[command(subcommand)]
@@ -46,7 +46,8 @@ struct Input {
 }
 
 impl Input {
-    /// A body with up to so many records: for each what `head` writes, its value and the end of a line. None at the end.
+    /// Builds the next body: the output of `head`, the value and a newline for each record. Returns
+    /// `None` at end of input.
     async fn body(
         &mut self,
         most: u64,

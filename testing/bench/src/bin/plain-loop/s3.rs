@@ -1,4 +1,4 @@
-//! Files of JSON lines, one after the other.
+//! Sequential uploads of JSON Lines files.
 
 use anyhow::Result;
 use e2e::s3::{ACCESS_KEY, BUCKET, REGION, SECRET_KEY};

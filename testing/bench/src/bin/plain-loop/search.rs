@@ -1,4 +1,4 @@
-//! Bulk requests, one after the other.
+//! Sequential bulk requests.
 
 use std::io::Write as _;
 

@@ -81,7 +81,7 @@ impl App<'_> {
             .to(self.output);
     }
 
-    /// Shows what a restored table has.
+    /// Exposes the contents of a restored table.
     fn lookup(&self) {
         let rows = self.builder.table::<Str, Str>(&self.topic("rows"), "rows");
         self.stream::<Str, Str>("keys").join_table("row", &rows, |_, _, row| row).to(self.output);

@@ -1,4 +1,5 @@
-//! Fields of JSON objects. The input is generated, so a field is never missing; if one were, the results would differ from Kafka's.
+//! Fields of JSON objects. The input is generated, so a field is never missing; if one were, the
+//! results would differ from Kafka's.
 
 use std::sync::Arc;
 
@@ -19,7 +20,7 @@ pub(crate) fn int(object: &Value, name: &str) -> i64 {
     }
 }
 
-/// A field with its name, for another object.
+/// Returns a name-value pair to copy into another object.
 pub(crate) fn kept(object: &Value, name: &'static str) -> (&'static str, Value) {
     (name, field(object, name).clone())
 }

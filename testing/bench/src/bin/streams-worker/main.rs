@@ -1,4 +1,5 @@
-//! A Streams worker with the apps of the part `streams`, written with the public DSL. `drivers/streams` has the same for Kafka Streams.
+//! A Streams worker with the apps of the part `streams`, written with the public DSL.
+//! `drivers/streams` has the same for Kafka Streams.
 
 mod apps;
 mod json;
@@ -13,7 +14,7 @@ use clap::Parser;
 use streams::{Guarantee, Worker, WorkerConfig};
 use tokio::signal::unix::{SignalKind, signal};
 
-/// That of `vltava`.
+/// The same allocator as `vltava`.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -28,10 +29,10 @@ struct Options {
     app: String,
     #[arg(long)]
     application_id: String,
-    /// What the names of the input topics begin with.
+    /// Prefix of the input topic names.
     #[arg(long)]
     input: String,
-    /// The topic of the results.
+    /// Output topic.
     #[arg(long)]
     output: String,
     #[arg(long)]

@@ -1,4 +1,5 @@
-//! Nexmark's queries 0 to 8. Aggregates are updated as bids come, rather than emitted when an auction or a window closes.
+//! Nexmark's queries 0 to 8. Aggregates are updated as bids come, rather than emitted when an
+//! auction or a window closes.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -12,7 +13,7 @@ use crate::json::{field, int, kept, object};
 
 type Events = KStream<i64, Value>;
 
-/// A repartition topic mixes partitions of which one may be far ahead of another. No record may be late for that.
+/// Grace period long enough that skew between repartitioned inputs makes no record late.
 const AFTER_REPARTITION: Duration = Duration::from_secs(24 * 60 * 60);
 
 pub(crate) fn add(app: &App<'_>, query: &str) -> Result<()> {
@@ -44,7 +45,7 @@ fn in_euros(mut bid: Value) -> Value {
     bid
 }
 
-/// Who sells in category 10 in three states.
+/// Finds sellers in category 10 in three states.
 fn local_items(app: &App<'_>) -> Events {
     let is_local = |person: &Value| match field(person, "state") {
         Value::String(state) => ["OR", "ID", "CA"].contains(&state.as_str()),
@@ -89,7 +90,7 @@ fn average_by_category(winning: &KTable<i64, Value>) -> KStream<i64, i64> {
         .map_values(|t| int(&t, "sum") / int(&t, "count").max(1))
 }
 
-/// The one with more of `what`; of equal ones, that of the later auction.
+/// Picks the value with the greater `what`. The later auction wins ties.
 fn higher(what: &'static str) -> impl Fn(Value, Value) -> Value {
     let rank = move |value: &Value| (int(value, what), int(value, "auction"));
     move |a, b| if rank(&b) > rank(&a) { b } else { a }
@@ -109,7 +110,7 @@ fn hot_items(bids: &Events) -> Result<Events> {
         .to_stream())
 }
 
-/// Over each seller's ten latest auctions.
+/// Averages each seller's ten latest auctions.
 fn average_by_seller(winning: &KTable<i64, Value>) -> KStream<i64, i64> {
     fn sales(latest: &Value) -> &[Value] {
         if let Value::List(sales) = field(latest, "sales") { sales } else { &[] }
@@ -135,7 +136,7 @@ fn average_by_seller(winning: &KTable<i64, Value>) -> KStream<i64, i64> {
         })
 }
 
-/// Of each window: first for each auction, so that few records are repartitioned.
+/// Finds each window's highest bid, pre-aggregating by auction to repartition fewer records.
 fn highest_bids(bids: &Events) -> Result<Events> {
     Ok(bids
         .group_by_key("by-auction")
@@ -147,7 +148,7 @@ fn highest_bids(bids: &Events) -> Result<Events> {
         .to_stream())
 }
 
-/// Who opens an auction in the window in which they have registered.
+/// Finds users who register and open an auction in the same window.
 fn new_sellers(app: &App<'_>) -> Events {
     let size = WINDOW.as_millis() as i64;
     let start = move |event: &Value| int(event, "dateTime") / size * size;

@@ -1,4 +1,4 @@
-//! Our PostgreSQL source and Debezium's read a table, and then the inserts into it from the log.
+//! Compares our PostgreSQL source with Debezium's on a snapshot and on streamed inserts.
 
 use anyhow::Result;
 use e2e::postgres::Postgres;
@@ -38,7 +38,8 @@ fn measure(stage: &Stage<'_>, rows: u64, figures: &mut Figures) -> Result<()> {
     Ok(())
 }
 
-/// CPU seconds of the snapshot, and of the log. Table, slot, publication and connector have the same name.
+/// CPU seconds of the snapshot, and of the log. Table, slot, publication and connector have the
+/// same name.
 fn capture(
     stage: &Stage<'_>,
     worker: &Worker,

@@ -1,4 +1,4 @@
-//! What connectors for other systems cost their worker, beside Kafka Connect or a plain loop; and what the REST proxy carries.
+//! Connector cost compared with Kafka Connect or a plain loop, and REST proxy throughput.
 
 mod cdc;
 mod orders;
@@ -16,18 +16,18 @@ use crate::kafka::Kafka;
 use crate::page::Section;
 use crate::vltava::Vltava;
 
-/// A row of fewer records says nothing.
+/// Minimum for a meaningful measurement.
 const MIN_RECORDS: u64 = 1_000;
-/// An uncounted run comes first, with this share of the records.
+/// Divisor of the record count for the warm-up run.
 const WARM_UP_SHARE: u64 = 3;
 
-/// One comparison, with a table of its own.
+/// One comparison, reported in a separate table.
 #[derive(Debug)]
 struct Row {
     name: &'static str,
     /// Before `--shrink`.
     records: u64,
-    /// Who is in the second column, by full and by short name.
+    /// Full and short name of the baseline.
     beside: Option<(&'static str, &'static str)>,
     text: &'static str,
     measure: fn(&Stage<'_>, u64, &mut Figures) -> Result<()>,
@@ -47,7 +47,8 @@ pub(crate) struct Stage<'a> {
 }
 
 impl Stage<'_> {
-    /// A new worker, so that its peak memory is that of one connector: ours for subject 0, else Kafka's.
+    /// A new worker, so that its peak memory is that of one connector: ours for subject 0, else
+    /// Kafka's.
     fn worker(&self, subject: usize) -> Result<Worker> {
         if subject == 0 {
             return Worker::start(
@@ -74,7 +75,7 @@ impl Stage<'_> {
 pub(crate) struct Costs(Vec<(Row, u64, Figures)>);
 
 impl Costs {
-    /// Of the rows whose name contains `part`, in any letter case.
+    /// Selects rows whose name contains `part`, ignoring case.
     pub(crate) fn new(part: Option<&str>, shrink: u64) -> Self {
         let part = part.unwrap_or_default().to_lowercase();
         let rows = ROWS.into_iter().filter(|row| row.name.to_lowercase().contains(&part));
@@ -89,7 +90,8 @@ impl Costs {
         self.0.len()
     }
 
-    /// One run of a row. If it fails, the row has no figures, and its section of the page stays as it is.
+    /// One run of a row. If it fails, the row has no figures, and its section of the page stays as
+    /// it is.
     pub(crate) fn measure(&mut self, row: usize, stage: &Stage<'_>) -> Result<()> {
         let (row, records, figures) = &mut self.0[row];
         eprintln!("{}", row.name);
@@ -123,7 +125,7 @@ fn add_memory(figures: &mut Figures, subject: usize, bytes: u64) {
     figures.add("peak memory", 1e-6, 0, " MB", subject, bytes as f64);
 }
 
-/// Notes the worker's peak memory, and ends it.
+/// Records the worker's peak memory and stops it.
 fn finish(mut worker: Worker, figures: &mut Figures, subject: usize) -> Result<()> {
     add_memory(figures, subject, worker.process.peak_bytes()?);
     worker.process.stop()

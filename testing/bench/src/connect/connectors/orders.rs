@@ -1,4 +1,4 @@
-//! The records that sinks, the replicator and the REST proxy get.
+//! Input records for the sinks, the replicator and the REST proxy.
 
 use anyhow::Result;
 use client::ProducerRecord;
@@ -16,7 +16,7 @@ pub(super) fn order(id: u64) -> String {
     )
 }
 
-/// Creates a topic of one partition with so many orders, each with its id as its key.
+/// Creates a single-partition topic with `records` orders keyed by id.
 pub(super) fn fill(bootstrap: &str, topic: &'static str, records: u64) -> Result<()> {
     let mut wire = Wire::connect(bootstrap)?;
     create_topic(&mut wire, topic)?;

@@ -1,4 +1,4 @@
-//! Records in batches through the REST proxy: as many as it takes, and at fixed rates.
+//! Batched produce through the REST proxy, at maximum and fixed rates.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpStream;
@@ -39,7 +39,7 @@ fn measure(stage: &Stage<'_>, records: u64, figures: &mut Figures) -> Result<()>
     let proxy = Server::start(command, &stage.folder.join("rest.out"))?.listens_on(address)?;
     let mut load = Load::new(address.to_string());
     load.post(records / WARM_UP_SHARE, None)?;
-    // First, since the disk goes on writing for a while after the highest rate.
+    // Run this first, since disk writeback continues after the maximum-rate run.
     pace(&mut load, ("25,000 records a second", FIXED_RATE), records, figures)?;
 
     let (cpu_before, began) = (cpu_seconds_of(proxy.pid())?, Instant::now());
@@ -53,7 +53,7 @@ fn measure(stage: &Stage<'_>, records: u64, figures: &mut Figures) -> Result<()>
     has_records(&mut wire, TOPIC, load.posted)
 }
 
-/// Notes the times of requests at a fixed rate.
+/// Records request latencies at a fixed rate.
 fn pace(
     load: &mut Load,
     (name, rate): (&str, f64),
@@ -89,7 +89,8 @@ impl Load {
         Self { address, request, posted: 0 }
     }
 
-    /// Posts at least so many records, at so many a second or as fast as it can; gives the time of each request.
+    /// Posts at least `records` records, at `rate` per second if set, and returns the request
+    /// latencies.
     fn post(&mut self, records: u64, rate: Option<f64>) -> Result<Vec<Duration>> {
         let requests = records.div_ceil(BATCH).max(1);
         self.posted += requests * BATCH;
@@ -120,7 +121,7 @@ impl Load {
     }
 }
 
-/// Fails unless the answer says success.
+/// Fails unless the response is successful.
 fn exchange(stream: &mut BufReader<TcpStream>, request: &[u8]) -> Result<()> {
     stream.get_mut().write_all(request)?;
     let mut head = String::new();

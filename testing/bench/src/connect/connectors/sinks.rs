@@ -37,17 +37,17 @@ pub(super) const S3: Row = Row {
 
 const TOPIC: &str = "orders";
 const FILES: u64 = 20;
-/// The loop's modes, and what the table calls them.
+/// The loop's modes and their report labels.
 const MODES: [(&str, &str); 2] =
     [("parse", "the loop parses JSON"), ("copy", "the loop copies bytes")];
 
-/// A sink and its server. Each writer has a place of its own there: an index, or a folder.
+/// A sink and its server. Each writer has a separate destination index or directory.
 struct Case<'a> {
-    /// It writes to the place `worker`.
+    /// Connector config, with the destination `worker`.
     config: Value,
-    /// What follows the loop's common arguments.
+    /// Additional arguments for the loop.
     arguments: Vec<String>,
-    /// Fails unless the place has everything.
+    /// Fails unless the destination has all records.
     is_complete: &'a dyn Fn(&str) -> Result<()>,
 }
 
@@ -82,7 +82,7 @@ fn objects(stage: &Stage<'_>, records: u64, figures: &mut Figures) -> Result<()>
         "flush.size": file_records.to_string(),
     });
     let arguments = vec!["s3".to_owned(), server.url(), file_records.to_string()];
-    // A file is there when it is complete, and has its first offset in its name.
+    // A file appears only when complete, and is named after its first offset.
     let is_complete = &|folder: &str| {
         let last = format!(
             "{folder}/{TOPIC}/partition%3D0/{TOPIC}%2B0%2B{:010}.json",
@@ -119,7 +119,7 @@ fn compare(
     finish(worker, figures, 0)
 }
 
-/// Its CPU seconds and peak memory. It writes to the place that has the name of its mode.
+/// Returns the loop's CPU seconds and peak memory. The destination is named after `mode`.
 fn run_loop(stage: &Stage<'_>, case: &Case<'_>, mode: &str, records: u64) -> Result<(f64, u64)> {
     let mut command = Command::new(std::env::current_exe()?.with_file_name("plain-loop"));
     command.args([stage.bootstrap, TOPIC, &records.to_string(), mode]).args(&case.arguments);

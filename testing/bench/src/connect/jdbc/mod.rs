@@ -1,5 +1,5 @@
-//! What it costs a Connect worker to copy the rows of a table into a topic, and from there into another table. All use one PostgreSQL
-//! and one of our brokers.
+//! Cost of copying rows from a table to a topic and on to another table. All subjects share one
+//! PostgreSQL server and one Vltava broker.
 
 mod sink;
 mod source;
@@ -15,27 +15,26 @@ use crate::figures::Figures;
 use crate::kafka::Kafka;
 use crate::vltava::Vltava;
 
-/// Rows that a source reads in a counted run, before `--shrink`.
+/// Rows per measured source run, before `--shrink`.
 pub(crate) const ROWS: u64 = 400_000;
-/// The small table has this share of the rows.
+/// Size ratio of the large table to the small one.
 const SMALL_SHARE: u64 = 4;
-/// The sources' counted runs read it.
+/// Table for measured source runs.
 const LARGE: &str = "large";
 /// The sources warm up with it, and the sinks write its rows.
 const SMALL: &str = "small";
 pub(super) const DATABASE: &str = "postgres";
-/// `drivers/Rows.java` knows them too.
+/// Must match `drivers/Rows.java`.
 pub(super) const COLUMNS: &str = "id bigint PRIMARY KEY, customer integer NOT NULL, item text NOT NULL, \
     price double precision NOT NULL, paid boolean NOT NULL, created timestamp NOT NULL";
 
-/// What the runs have cost.
 #[derive(Debug)]
 pub(crate) struct Costs {
     pub(crate) source_rows: u64,
     pub(crate) sink_rows: u64,
-    /// Beside the plain loop.
+    /// Compared with the plain loop.
     pub(crate) source: Figures,
-    /// Beside Kafka Connect with Debezium's sink.
+    /// Compared with Debezium's sink on Kafka Connect.
     pub(crate) sink: Figures,
 }
 
@@ -56,11 +55,11 @@ pub(crate) struct Programs<'a> {
     pub(crate) debezium: &'a Path,
 }
 
-/// What all of them work with.
+/// Servers shared by all subjects.
 struct Servers<'a> {
     postgres: Postgres,
     bootstrap: &'a str,
-    /// For the files of workers and registry.
+    /// Working directory of the workers and the registry.
     folder: &'a Path,
 }
 
@@ -115,7 +114,7 @@ pub(crate) fn measure(
     kafkas.process.stop()
 }
 
-/// PostgreSQL's driver among the jars of a folder.
+/// Finds the PostgreSQL driver in `jars`.
 fn jdbc_driver(jars: &Path) -> Result<PathBuf> {
     let missing = || format!("{} has no postgresql-*.jar", jars.display());
     let mut files = std::fs::read_dir(jars).with_context(missing)?.flatten();

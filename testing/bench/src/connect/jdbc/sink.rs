@@ -49,7 +49,7 @@ pub(super) fn measure(
     costs: &mut Costs,
 ) -> Result<()> {
     let rows = costs.sink_rows;
-    // Both modes warm up before either counts: after one pass a JVM is still compiling.
+    // Warm up both modes before measuring: the JVM is still compiling after one pass.
     for is_counted in [false, true] {
         for (mode, old_rows) in [("insert", 0), ("upsert", rows / 2)] {
             let run = if is_counted { "counted" } else { "warm_up" };
@@ -66,7 +66,7 @@ pub(super) fn measure(
     Ok(())
 }
 
-/// With so many rows that the sink has to change.
+/// Creates the table with `old_rows` rows for the sink to update.
 fn create_table(servers: &Servers<'_>, table: &str, old_rows: u64) -> Result<()> {
     let statements = format!(
         "CREATE TABLE {table} ({COLUMNS});
@@ -75,7 +75,7 @@ fn create_table(servers: &Servers<'_>, table: &str, old_rows: u64) -> Result<()>
     servers.sql(&statements).map(drop)
 }
 
-/// Costs the database next to nothing, unlike a count.
+/// Looks up one row, which is much cheaper than a count.
 fn has_row(servers: &Servers<'_>, table: &str, id: u64) -> Result<()> {
     let found = servers.sql(&format!("SELECT id FROM {table} WHERE id = {id}"))?;
     ensure!(!found.is_empty(), "{table} has no row {id}");

@@ -1,4 +1,4 @@
-//! Our JDBC source, and a plain loop (`drivers/Rows.java`) that makes the same records of the same rows.
+//! Compares our JDBC source with an equivalent plain loop (`drivers/Rows.java`).
 
 use std::path::Path;
 
@@ -16,10 +16,10 @@ use crate::vltava::Vltava;
 use crate::wire::Wire;
 
 const AVRO_CONVERTER: &str = "io.confluent.connect.avro.AvroConverter";
-/// So long that mode `bulk` reads its table once.
+/// Long enough that `bulk` mode reads the table only once.
 const POLL_INTERVAL_MS: &str = "3600000";
 
-/// Names and numbers of rows: the table to warm up with, and the one that counts.
+/// Name and row count of the warm-up table and the measured table.
 type Tables = [(&'static str, u64); 2];
 
 /// How a table is read and its rows are written.
@@ -42,7 +42,7 @@ impl Case {
         format!("{}, {}", self.mode, self.format)
     }
 
-    /// The topic of a table is this and the table's name.
+    /// Returns the topic prefix.
     fn prefix(&self, reader: &str) -> String {
         format!("{reader}-{}-{}-", self.mode, self.format)
     }
@@ -104,7 +104,7 @@ fn start_registry(vltava: &Vltava, servers: &Servers<'_>) -> Result<(Server, Str
     Ok((registry, format!("http://{address}")))
 }
 
-/// One process warms up with all cases, and then runs those that count.
+/// Warms up and then measures all cases in one process.
 pub(super) fn measure_loop(
     tools: &Tools,
     jdbc_driver: &Path,

@@ -1,7 +1,9 @@
 //! [`Brokers`]: a cluster for clients that are written as `async` functions. Whoever runs them polls each between two calls of
-//! [`Brokers::advance`]. A client that is not polled is frozen, and one that is dropped is killed; what it has sent still arrives.
+//! [`Brokers::advance`]. A client that is not polled is frozen, and one that is dropped is killed;
+//! what it has sent still arrives.
 //!
-//! `request` sends until there is an answer; `reading`, `writing` and `group` are what a consumer, a producer and a member ask.
+//! `request` sends until there is an answer; `reading`, `writing` and `group` are what a consumer,
+//! a producer and a member ask.
 
 mod group;
 mod reading;
@@ -98,7 +100,8 @@ impl Brokers {
         world.plan.app_topics.iter().filter_map(id).collect()
     }
 
-    /// From now on a changelog is compacted only while it ends where [`Brokers::commit_ends_at`] has said.
+    /// From now on a changelog is compacted only while it ends where [`Brokers::commit_ends_at`]
+    /// has said.
     pub(crate) fn compact_only_whole_commits(&self) {
         self.0.borrow_mut().commit_ends = Some(BTreeMap::new());
     }

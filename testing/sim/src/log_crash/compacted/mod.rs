@@ -1,7 +1,8 @@
-//! A compacted log through crashes, while much time passes: producers are forgotten, and markers go.
+//! A compacted log through crashes, while much time passes: producers are forgotten, and markers
+//! go.
 //!
-//! Whatever a crash takes, the newest committed record of each key is there, none of an aborted transaction is read, and no transaction
-//! that has ended runs again.
+//! Whatever a crash takes, the newest committed record of each key is there, none of an aborted
+//! transaction is read, and no transaction that has ended runs again.
 
 mod check;
 
@@ -135,7 +136,8 @@ impl Run {
         Batch::parse(&builder.build()?)
     }
 
-    /// Ends a transaction, if there is one. The producer may never come back, and another one write in its place.
+    /// Ends a transaction, if there is one. The producer may never come back, and another one write
+    /// in its place.
     fn append_marker(&mut self) -> Result<(), String> {
         let (index, is_commit) = (self.random.usize(..PRODUCERS), self.random.bool());
         let producer = self.producers[index];
