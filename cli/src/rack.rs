@@ -14,7 +14,7 @@ const ZONE: &str = "topology.kubernetes.io/zone";
 /// Timeout for the label, after which the broker starts without a rack. The operator sets the label
 /// on every scheduled pod, empty if there is no zone. However, the operator may still be starting,
 /// and a busy kubelet takes up to 90 s to update the file.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 const POLL: Duration = Duration::from_millis(50);
 
 /// Reads the rack from a downward API `metadata.labels` file. Returns `None` if no zone is known.
@@ -22,7 +22,7 @@ const POLL: Duration = Duration::from_millis(50);
 /// # Errors
 /// When the file cannot be read.
 pub(crate) async fn of_labels(file: &Path) -> anyhow::Result<Option<String>> {
-    within(PATIENCE, file).await
+    within(TIMEOUT, file).await
 }
 
 async fn within(patience: Duration, file: &Path) -> anyhow::Result<Option<String>> {

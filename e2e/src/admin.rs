@@ -60,7 +60,7 @@ impl<'a> Admin<'a> {
     }
 
     /// Returns the broker's data directory ID as last seen by the quorum.
-    pub fn data_folder(&self, id: i32) -> Result<String> {
+    pub fn data_dir(&self, id: i32) -> Result<String> {
         let quorum = self.get("/safety/quorum")?;
         let lists = ["voters", "observers"].into_iter().filter_map(|list| quorum[list].as_array());
         let own = lists.flatten().filter(|member| member["id"] == id);

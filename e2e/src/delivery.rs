@@ -103,7 +103,7 @@ impl Run<'_> {
             Fault::DiskFull => {
                 self.route.disk().fill()?;
                 self.outage(self.route.is_sink())?;
-                self.route.disk().make_room()?;
+                self.route.disk().free_space()?;
                 self.route.recover_from_full_disk()?;
             }
         }

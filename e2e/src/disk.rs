@@ -40,7 +40,7 @@ impl Disk {
     }
 
     /// Undoes [`Disk::fill`].
-    pub fn make_room(&self) -> Result<()> {
+    pub fn free_space(&self) -> Result<()> {
         Ok(fs::remove_file(self.path().join(BALLAST))?)
     }
 }

@@ -40,7 +40,7 @@ pub fn maven_project(name: &str, dependencies: &str) -> String {
 
 /// Fetches a POM's dependencies, cached by its text, and returns their directory.
 pub fn maven(name: &str, project: &str) -> Result<PathBuf> {
-    let (root, _lock) = locked_folder(name)?;
+    let (root, _lock) = locked_dir(name)?;
     let (jars, list) = (root.join("jars"), root.join("pom.xml"));
     let is_current = fs::read_to_string(&list).is_ok_and(|text| text == project);
     if !is_current || !jars.is_dir() {
@@ -73,7 +73,7 @@ pub fn java_program(class: &str, source: &str, artifacts: &[&str]) -> Result<Str
         );
     }
     let jars = maven(class, &maven_project(class, &dependencies))?;
-    let (root, _lock) = locked_folder(class)?;
+    let (root, _lock) = locked_dir(class)?;
     let (classes, file) = (root.join("classes"), root.join(format!("{class}.java")));
     let class_path = format!("{}:{}/*", classes.display(), jars.display());
     let is_current = fs::read_to_string(&file).is_ok_and(|text| text == source);
@@ -95,7 +95,7 @@ pub fn java(class_path: &str) -> Command {
 
 /// Installs a conda-forge package with `micromamba` and returns its binary directory.
 pub fn conda(package: &str, version: &str) -> Result<PathBuf> {
-    let (root, _lock) = locked_folder(&format!("{package}-{version}"))?;
+    let (root, _lock) = locked_dir(&format!("{package}-{version}"))?;
     let (prefix, ready) = (root.join("prefix"), root.join("ready"));
     if !ready.is_file() {
         empty(&root)?;
@@ -108,7 +108,7 @@ pub fn conda(package: &str, version: &str) -> Result<PathBuf> {
 }
 
 /// Serializes installation across concurrent tests.
-fn locked_folder(name: &str) -> Result<(PathBuf, File)> {
+fn locked_dir(name: &str) -> Result<(PathBuf, File)> {
     let peers = cache_dir()?.join("peers");
     fs::create_dir_all(&peers)?;
     let lock = File::create(peers.join(format!(".{name}.lock")))?;

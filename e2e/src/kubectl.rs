@@ -70,7 +70,7 @@ impl Namespace {
     }
 
     /// Applies all manifests in a directory.
-    pub fn apply_folder(&self, folder: &Path) -> Result<String> {
+    pub fn apply_dir(&self, folder: &Path) -> Result<String> {
         self.kubectl(&["apply", "-f", &folder.to_string_lossy()], "")
     }
 

@@ -11,7 +11,7 @@ use crate::postgres::Postgres;
 use crate::s3::{BUCKET, S3};
 use crate::{duckdb, wait};
 
-pub const FOLDER: &str = "examples/lake";
+pub const DIR: &str = "examples/lake";
 
 const MANUAL: &str = include_str!("../../docs/guides/connect/data-lake.md");
 const DEADLINE: Duration = Duration::from_secs(180);
@@ -37,8 +37,8 @@ impl Lake {
     }
 
     fn run(&self, file: &str, database: &str) -> Result<()> {
-        command_in_manual(&format!("psql -f {FOLDER}/{file} {database}"))?;
-        self.postgres.run(database, &fs::read_to_string(repository(FOLDER).join(file))?).map(drop)
+        command_in_manual(&format!("psql -f {DIR}/{file} {database}"))?;
+        self.postgres.run(database, &fs::read_to_string(repository(DIR).join(file))?).map(drop)
     }
 
     /// Waits until each order appears once, in its day's directory. Returns the example query's
@@ -59,8 +59,8 @@ impl Lake {
             ensure!(found == expected, "{has} of {of} rows, first {:?}", found.lines().next());
             Ok(())
         })?;
-        command_in_manual(&format!("duckdb -list -f {FOLDER}/query.sql"))?;
-        let query = fs::read_to_string(repository(FOLDER).join("query.sql"))?;
+        command_in_manual(&format!("duckdb -list -f {DIR}/query.sql"))?;
+        let query = fs::read_to_string(repository(DIR).join("query.sql"))?;
         let select = query.find("SELECT").context("query.sql has no SELECT")?;
         duckdb::run(copy.path(), &query[select..].replace(&format!("s3://{BUCKET}/"), ""))
     }

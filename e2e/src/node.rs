@@ -27,7 +27,7 @@ fn script_with(arguments: &[&str]) -> Result<String> {
 }
 
 /// Empties a directory on a node.
-pub fn empty_folder(node: &str, folder: &str) -> Result<()> {
+pub fn empty_dir(node: &str, folder: &str) -> Result<()> {
     script_with(&["empty-folder", node, folder]).map(drop)
 }
 
@@ -165,7 +165,7 @@ impl Drop for Off {
 #[derive(Debug)]
 pub struct ApiAway {
     node: String,
-    is_away: bool,
+    is_unavailable: bool,
 }
 
 impl ApiAway {
@@ -173,7 +173,7 @@ impl ApiAway {
     pub fn begin() -> Result<Self> {
         let node = control_plane()?;
         script("api-away", &node)?;
-        let away = Self { node, is_away: true };
+        let away = Self { node, is_unavailable: true };
         wait::until("the API server to be away", BACK_DEADLINE, || {
             ensure!(!answers(), "it answers");
             Ok(())
@@ -183,7 +183,7 @@ impl ApiAway {
 
     /// Restarts the API server and waits until it is ready.
     pub fn end(mut self) -> Result<()> {
-        self.is_away = false;
+        self.is_unavailable = false;
         script("api-back", &self.node)?;
         wait::until("the API server to be back", BACK_DEADLINE, || {
             ensure!(answers(), "it does not answer");
@@ -194,7 +194,7 @@ impl ApiAway {
 
 impl Drop for ApiAway {
     fn drop(&mut self) {
-        if self.is_away
+        if self.is_unavailable
             && let Err(error) = script("api-back", &self.node)
         {
             eprintln!("the API server could not be started again: {error:#}");

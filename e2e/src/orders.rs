@@ -10,7 +10,7 @@ use crate::kubectl::repository;
 use crate::postgres::Postgres;
 use crate::wait;
 
-pub const FOLDER: &str = "examples/orders";
+pub const DIR: &str = "examples/orders";
 /// The registry's list of the orders' schemas.
 pub const VERSIONS_PATH: &str = "/subjects/shop-orders-value/versions";
 /// The arguments of `vltava` that show the first dead letter.
@@ -69,8 +69,8 @@ impl Databases {
     }
 
     fn run(&self, file: &str, database: &str) -> Result<()> {
-        command_in_manual(&format!("psql -f {FOLDER}/{file} {database}"))?;
-        self.0.run(database, &fs::read_to_string(repository(FOLDER).join(file))?).map(drop)
+        command_in_manual(&format!("psql -f {DIR}/{file} {database}"))?;
+        self.0.run(database, &fs::read_to_string(repository(DIR).join(file))?).map(drop)
     }
 
     /// Waits until the target table holds exactly the rows it accepts.

@@ -23,7 +23,7 @@ pub struct Scenario<'a> {
     /// The Cluster's namespace.
     pub namespace: &'a Namespace,
     hurt: RefCell<BTreeMap<String, usize>>,
-    most_away: Cell<Option<usize>>,
+    max_offline: Cell<Option<usize>>,
     zones: RefCell<Option<BTreeMap<String, String>>>,
 }
 
@@ -40,7 +40,7 @@ impl Scenario<'_> {
                 brokers: Brokers::of(namespace, name),
                 namespace,
                 hurt: RefCell::default(),
-                most_away: Cell::default(),
+                max_offline: Cell::default(),
                 zones: RefCell::default(),
             };
             let witness = scenario.make(brokers)?;
@@ -50,8 +50,12 @@ impl Scenario<'_> {
             report.note(name, begun.elapsed())?;
             report.is_well()?;
             let seen = witness.finish()?;
-            scenario.most_away.get().map_or(Ok(()), |brokers| seen.at_most_away(brokers))?;
-            scenario.zones.borrow().as_ref().map_or(Ok(()), |zones| seen.one_zone_away(zones))?;
+            scenario.max_offline.get().map_or(Ok(()), |brokers| seen.at_most_offline(brokers))?;
+            scenario
+                .zones
+                .borrow()
+                .as_ref()
+                .map_or(Ok(()), |zones| seen.one_zone_offline(zones))?;
             seen.judge(&scenario.hurt.borrow())
         })
     }
@@ -80,13 +84,13 @@ impl Scenario<'_> {
     }
 
     /// Limits the number of simultaneously unavailable brokers for the whole scenario.
-    pub fn at_most_away(&self, brokers: usize) {
-        self.most_away.set(Some(brokers));
+    pub fn at_most_offline(&self, brokers: usize) {
+        self.max_offline.set(Some(brokers));
     }
 
     /// Requires that simultaneously unavailable brokers share a zone, and that several are
     /// unavailable together at least once. `zones` is keyed by pod.
-    pub fn one_zone_away(&self, zones: BTreeMap<String, String>) {
+    pub fn one_zone_offline(&self, zones: BTreeMap<String, String>) {
         *self.zones.borrow_mut() = Some(zones);
     }
 

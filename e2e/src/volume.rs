@@ -71,7 +71,7 @@ impl<'a> Claim<'a> {
             ensure!(pod["spec"]["nodeName"].is_null(), "it is on {}", pod["spec"]["nodeName"]);
             Ok(())
         })?;
-        node::empty_folder(&node, &folder)
+        node::empty_dir(&node, &folder)
     }
 }
 

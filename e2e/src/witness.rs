@@ -118,7 +118,7 @@ impl Seen {
     }
 
     /// Fails if more than `brokers` previously ready brokers were unavailable simultaneously.
-    pub fn at_most_away(&self, brokers: usize) -> Result<()> {
+    pub fn at_most_offline(&self, brokers: usize) -> Result<()> {
         let too_many = self.away.iter().find(|away| away.len() > brokers);
         ensure!(too_many.is_none(), "at the same time {too_many:?} were away");
         Ok(())
@@ -126,7 +126,7 @@ impl Seen {
 
     /// Fails if previously ready brokers in two zones were unavailable simultaneously, or if no two
     /// in one zone ever were. `zones` is keyed by pod.
-    pub fn one_zone_away(&self, zones: &BTreeMap<String, String>) -> Result<()> {
+    pub fn one_zone_offline(&self, zones: &BTreeMap<String, String>) -> Result<()> {
         for away in &self.away {
             let zone = |pod: &String| zones.get(pod).with_context(|| format!("{pod} has no zone"));
             let of: BTreeSet<&String> = away.iter().map(zone).collect::<Result<_>>()?;
@@ -266,9 +266,9 @@ mod tests {
         for ready in [[true, false], [true, true], [false, true], [true, false]] {
             seen.look(Duration::ZERO, sample(false, &ready));
         }
-        assert!(seen.at_most_away(1).is_ok() && seen.at_most_away(0).is_err());
+        assert!(seen.at_most_offline(1).is_ok() && seen.at_most_offline(0).is_err());
         seen.look(Duration::ZERO, sample(false, &[]));
-        assert!(seen.at_most_away(1).is_err());
+        assert!(seen.at_most_offline(1).is_err());
     }
 
     #[test]
@@ -284,10 +284,10 @@ mod tests {
             BTreeMap::from([("c-0-0".into(), of[0].into()), ("c-1-0".into(), of[1].into())])
         };
         let together = seen(&[[true, true], [false, false], [true, true]]);
-        assert!(together.one_zone_away(&zones(["a", "a"])).is_ok());
-        assert!(together.one_zone_away(&zones(["a", "b"])).is_err());
+        assert!(together.one_zone_offline(&zones(["a", "a"])).is_ok());
+        assert!(together.one_zone_offline(&zones(["a", "b"])).is_err());
         let in_turn = seen(&[[true, true], [false, true], [true, false]]);
-        assert!(in_turn.one_zone_away(&zones(["a", "a"])).is_err(), "none went together");
+        assert!(in_turn.one_zone_offline(&zones(["a", "a"])).is_err(), "none went together");
     }
 
     #[test]

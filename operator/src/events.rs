@@ -48,7 +48,7 @@ impl Events {
     ) -> Result<(), kube::Error> {
         let is_routine =
             event.type_ == EventType::Normal && object.kind.as_deref() == Some("Topic");
-        if is_routine && !self.has_room() {
+        if is_routine && !self.has_capacity() {
             return Ok(());
         }
         let said = (object.uid.clone(), event.note.clone());
@@ -56,7 +56,7 @@ impl Events {
     }
 
     /// Counts a Topic Event and returns whether it is within the rate limit.
-    fn has_room(&self) -> bool {
+    fn has_capacity(&self) -> bool {
         let mut window = self.of_topics.lock().unwrap_or_else(PoisonError::into_inner);
         if window.0.elapsed() >= WINDOW {
             *window = (Instant::now(), 0);

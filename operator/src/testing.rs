@@ -21,7 +21,7 @@ mod delete;
 mod fixed;
 mod worker;
 
-pub(crate) use self::worker::{FakeWorker, REFUSED};
+pub(crate) use self::worker::{FakeWorker, REJECTED};
 
 type Objects = BTreeMap<String, Value>;
 
@@ -107,12 +107,12 @@ impl FakeApi {
 async fn answer(State(api): State<FakeApi>, method: Method, uri: Uri, body: Bytes) -> Response {
     let path = uri.path().to_owned();
     let json = |value: Value| axum::Json(value).into_response();
-    let is_refused = |path: &String| api.refused.lock().unwrap().contains(path);
+    let is_rejected = |path: &String| api.refused.lock().unwrap().contains(path);
     if method == Method::GET {
         let may_be_forbidden = path.starts_with("/api/v1/nodes/")
             || path.ends_with("/schemaregistries")
             || path.contains("/networkpolicies/");
-        if may_be_forbidden && is_refused(&path) {
+        if may_be_forbidden && is_rejected(&path) {
             return (StatusCode::FORBIDDEN, axum::Json(forbidden())).into_response();
         }
         return match api.get(&path) {
@@ -146,10 +146,10 @@ async fn answer(State(api): State<FakeApi>, method: Method, uri: Uri, body: Byte
     if there.is_none() && api.terminating.load(Ordering::Relaxed) {
         return (StatusCode::FORBIDDEN, axum::Json(forbidden())).into_response();
     }
-    if path.starts_with("/apis/gateway.networking.k8s.io/") && is_refused(&path) {
+    if path.starts_with("/apis/gateway.networking.k8s.io/") && is_rejected(&path) {
         return (StatusCode::NOT_FOUND, axum::Json(not_found())).into_response();
     }
-    if is_refused(&path) {
+    if is_rejected(&path) {
         return (StatusCode::FORBIDDEN, axum::Json(exceeded())).into_response();
     }
     if fixed::is_changed(&path, there.as_ref(), &sent) {

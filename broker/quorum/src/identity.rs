@@ -20,7 +20,7 @@ pub const METADATA_DIR: &str = "__cluster_metadata";
 
 /// Recovery advice for unusable metadata. An emptied or restored directory must not keep its id, or
 /// it would be mistaken for the replica that acknowledged the lost data.
-pub(crate) const JOIN_ANEW: &str = "rejoin the node: give it an empty data directory, or remove meta.properties and \
+pub(crate) const REJOIN: &str = "rejoin the node: give it an empty data directory, or remove meta.properties and \
  __cluster_metadata from this one (both, so that it gets a new directory id), and start it with \
  --join-only; if it was a voter, remove that voter and add the new one. Restore a backup only if \
  no other node has the metadata, and then restore the whole directory";
@@ -65,10 +65,10 @@ pub enum IdentityError {
         wanted: i32,
     },
     /// The directory has data but no identity file.
-    #[error("{} has a metadata log but no {FILE_NAME}: restore that file, or {JOIN_ANEW}", .0.display())]
+    #[error("{} has a metadata log but no {FILE_NAME}: restore that file, or {REJOIN}", .0.display())]
     Missing(PathBuf),
     /// The directory has an identity, but its metadata is missing.
-    #[error("{} has its {FILE_NAME}, but not its metadata log and vote ({METADATA_DIR}): {JOIN_ANEW}", .0.display())]
+    #[error("{} has its {FILE_NAME}, but not its metadata log and vote ({METADATA_DIR}): {REJOIN}", .0.display())]
     MetadataGone(PathBuf),
     #[error("{}: {why}", path.display())]
     Malformed { path: PathBuf, why: String },

@@ -95,14 +95,14 @@ impl Places {
 
     /// Records an address reported by another node, for up to 1,000 nodes.
     pub fn suggest(&mut self, node: i32, place: Address) {
-        if has_room(&self.suggested, node) {
+        if has_capacity(&self.suggested, node) {
             self.suggested.insert(node, place);
         }
     }
 
     /// Whether [`Places::announce`] would change nothing.
     pub fn is_announced(&self, node: i32, place: &Address) -> bool {
-        self.announced.get(&node) == Some(place) || !has_room(&self.announced, node)
+        self.announced.get(&node) == Some(place) || !has_capacity(&self.announced, node)
     }
 
     /// Records a node's self-reported address, for up to 1,000 nodes. Returns the previous one if
@@ -150,7 +150,7 @@ impl Places {
     }
 }
 
-fn has_room(places: &HashMap<i32, Address>, node: i32) -> bool {
+fn has_capacity(places: &HashMap<i32, Address>, node: i32) -> bool {
     places.len() < MAX_NODES || places.contains_key(&node)
 }
 

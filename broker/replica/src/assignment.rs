@@ -32,8 +32,8 @@ pub(crate) enum Eligible {
 impl Eligible {
     /// Returns the state after a controller response, which has the new ISR but not the ELR.
     pub(crate) fn after_answer(self, before: &[i32], after: &[i32]) -> Self {
-        let somebody_left = before.iter().any(|id| !after.contains(id));
-        if self == Self::Nobody && !somebody_left { Self::Nobody } else { Self::Unknown }
+        let any_left = before.iter().any(|id| !after.contains(id));
+        if self == Self::Nobody && !any_left { Self::Nobody } else { Self::Unknown }
     }
 }
 

@@ -209,15 +209,15 @@ impl Replica {
         let new_epoch = next.leader_epoch != known.leader_epoch || next.leader != known.leader;
         let decided = next.partition_epoch != known.partition_epoch;
         // Another node may have led in a skipped epoch and truncated the followers.
-        let passed_over = next.leader_epoch > known.leader_epoch.saturating_add(1);
+        let skipped = next.leader_epoch > known.leader_epoch.saturating_add(1);
         #[cfg(feature = "planted")]
-        let passed_over = passed_over && !self.has(crate::Planted::ProgressKept);
+        let skipped = skipped && !self.has(crate::Planted::ProgressKept);
         let led = self.is_leader();
         self.assignment = next;
         self.eligible = eligible;
         let (leads, follows) = self.wanted_role();
         if leads {
-            if passed_over {
+            if skipped {
                 self.role = Role::Idle;
             }
             self.lead(new_epoch || !led, decided, now_ms);

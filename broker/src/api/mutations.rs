@@ -41,7 +41,8 @@ pub(crate) async fn create_topics(
     let costs: HashMap<Str, usize> = valid
         .map(|topic| (topic.name, usize::try_from(topic.num_partitions).unwrap_or(0)))
         .collect();
-    let refused = budget.take_refused(&mut request.topics, |topic| costs.get(&topic.name).copied());
+    let refused =
+        budget.take_rejected(&mut request.topics, |topic| costs.get(&topic.name).copied());
     let mut response = handle(request).await;
     response.topics.extend(refused.into_iter().map(|topic| CreatableTopicResult {
         name: topic.name,
@@ -70,7 +71,7 @@ pub(crate) async fn create_partitions(
     let present: HashMap<Str, usize> = valid
         .filter_map(|topic| Some((topic.name.clone(), image.topic(&topic.name)?.partitions.len())))
         .collect();
-    let refused = budget.take_refused(&mut request.topics, |topic| {
+    let refused = budget.take_rejected(&mut request.topics, |topic| {
         usize::try_from(topic.count).ok()?.checked_sub(*present.get(&topic.name)?)
     });
     let mut response = handle(request).await;
@@ -95,8 +96,8 @@ pub(crate) async fn delete_topics(
     };
     let image = broker.image();
     let by_name = |name: &Str| Some(image.topic(name)?.partitions.len());
-    let names = budget.take_refused(&mut request.topic_names, by_name);
-    let states = budget.take_refused(&mut request.topics, |topic| match &topic.name {
+    let names = budget.take_rejected(&mut request.topic_names, by_name);
+    let states = budget.take_rejected(&mut request.topics, |topic| match &topic.name {
         Some(name) => by_name(name),
         None => Some(image.topic_by_id(&topic.topic_id)?.partitions.len()),
     });
@@ -134,19 +135,19 @@ impl<'a> Budget<'a> {
     }
 
     /// Charges topics in order and removes those that exceed the quota.
-    fn take_refused<T>(
+    fn take_rejected<T>(
         &mut self,
         topics: &mut Vec<T>,
         cost: impl Fn(&T) -> Option<usize>,
     ) -> Vec<T> {
         let now_ms = self.broker.clock.monotonic_ms();
-        let is_refused = |topic: &mut T| {
+        let is_rejected = |topic: &mut T| {
             let Some(partitions) = cost(topic) else { return false };
             let counted = self.broker.usage.mutate(self.quota, partitions, self.is_strict, now_ms);
             let (Ok(delay_ms) | Err(delay_ms)) = counted;
             self.delay_ms = self.delay_ms.max(delay_ms);
             counted.is_err()
         };
-        topics.extract_if(.., is_refused).collect()
+        topics.extract_if(.., is_rejected).collect()
     }
 }

@@ -87,7 +87,7 @@ pub(crate) async fn alter(
     let command = AlterCredentials(removals.chain(upsertions).collect());
     let outcomes = match controller.submit(command).await {
         Ok(outcomes) => outcomes,
-        Err(error) => return all_refused(&request, refusal(&error)),
+        Err(error) => return all_rejected(&request, refusal(&error)),
     };
     let results = outcomes.into_iter().map(|(user, outcome)| Altered {
         user: Str::from(user),
@@ -107,7 +107,7 @@ fn users(request: &AlterUserScramCredentialsRequest) -> Vec<Str> {
     users
 }
 
-fn all_refused(
+fn all_rejected(
     request: &AlterUserScramCredentialsRequest,
     (error_code, message): (i16, Option<Str>),
 ) -> AlterUserScramCredentialsResponse {
@@ -118,7 +118,7 @@ fn all_refused(
 
 impl ClusterRequest for AlterUserScramCredentialsRequest {
     fn refusal(&self, error: ErrorCode) -> AlterUserScramCredentialsResponse {
-        all_refused(self, (error.0, message(error)))
+        all_rejected(self, (error.0, message(error)))
     }
 
     fn changes(&self) -> Vec<String> {

@@ -95,7 +95,7 @@ async fn exchange(
         }
         Err(error) => {
             tracing::debug!(node = to, %error, "a quorum message was not answered");
-            Err(if error.is_refused() { NoAnswer::Refused } else { NoAnswer::Silence })
+            Err(if error.is_rejected() { NoAnswer::Refused } else { NoAnswer::Silence })
         }
     }
 }

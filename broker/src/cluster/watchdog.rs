@@ -26,7 +26,7 @@ const INTERVAL: Duration = Duration::from_millis(250);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Delay before confirming a possibly transient "connection refused". It also lets brokers that die
 /// together be fenced together, so that none is elected to replace another.
-const REFUSED_AGAIN: Duration = Duration::from_millis(50);
+const REJECTED_AGAIN: Duration = Duration::from_millis(50);
 
 /// A registration that is watched.
 type Watched = (i32, i64);
@@ -76,7 +76,7 @@ async fn forever(cluster: &Cluster) {
             let (host, port) = (other.host.to_string(), other.port);
             let reached = cluster.peers.has_reached(other.id);
             let watch = watches.spawn(async move {
-                let is_suspect = refuses_next(&host, port, reached).await;
+                let is_suspect = rejects_next(&host, port, reached).await;
                 Ended { of, host, port, is_suspect }
             });
             watched.insert(of, watch);
@@ -86,7 +86,7 @@ async fn forever(cluster: &Cluster) {
 
 /// Waits for a disconnect and returns whether the reconnect is rejected. `reached` is whether the
 /// address was ever reachable.
-async fn refuses_next(host: &str, port: u16, reached: bool) -> bool {
+async fn rejects_next(host: &str, port: u16, reached: bool) -> bool {
     match timeout(CONNECT_TIMEOUT, TcpStream::connect((host, port))).await {
         Ok(Ok(mut stream)) => {
             // A broker sends nothing unprompted, so the read returns only on close.
@@ -110,7 +110,7 @@ async fn refuses_next(host: &str, port: u16, reached: bool) -> bool {
 async fn with_others(first: Result<Ended, JoinError>, watches: &mut JoinSet<Ended>) -> Vec<Ended> {
     let mut ended: Vec<Ended> = first.into_iter().collect();
     if ended.iter().any(|ended| ended.is_suspect) {
-        sleep(REFUSED_AGAIN).await;
+        sleep(REJECTED_AGAIN).await;
     }
     while let Some(other) = watches.try_join_next() {
         ended.extend(other);

@@ -41,7 +41,7 @@ impl Newcomers {
     }
 
     /// Returns whether there is capacity, evicting the oldest connection if it has timed out.
-    pub(crate) fn make_room(&self, now: Instant) -> bool {
+    pub(crate) fn free_space(&self, now: Instant) -> bool {
         let mut all = self.0.lock();
         if all.len() >= MAX_NEWCOMERS
             && let Some(oldest) = all.first_entry()
@@ -70,9 +70,9 @@ mod tests {
         let add =
             |(number, token): (u64, &CancellationToken)| newcomers.add(number, token.clone(), now);
         let all: Vec<_> = (0..).zip(&tokens).map(add).collect();
-        assert!(!newcomers.make_room(now));
-        assert!(newcomers.make_room(now + CROWDED_TIMEOUT));
-        assert!(newcomers.make_room(now + CROWDED_TIMEOUT));
+        assert!(!newcomers.free_space(now));
+        assert!(newcomers.free_space(now + CROWDED_TIMEOUT));
+        assert!(newcomers.free_space(now + CROWDED_TIMEOUT));
         assert!(tokens[0].is_cancelled() && !tokens[1].is_cancelled());
         drop(all);
         assert!(newcomers.0.lock().is_empty());

@@ -18,7 +18,7 @@ use crate::connection::Service;
 use crate::connection::newcomers::Newcomers;
 
 /// Polling interval while at the connection limit, since limits can change.
-const ROOM_INTERVAL: Duration = Duration::from_millis(50);
+const SPACE_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Delay after an accept runs out of descriptors or memory, to avoid a busy loop.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
@@ -59,8 +59,8 @@ impl<S: Service + Gate> Port<S> {
     /// Accepts a connection once there is capacity. Until then it stays in the backlog.
     async fn accept(&self) -> (TcpStream, SocketAddr) {
         loop {
-            while !self.has_room() {
-                tokio::time::timeout(ROOM_INTERVAL, self.all.ended()).await.ok();
+            while !self.has_capacity() {
+                tokio::time::timeout(SPACE_INTERVAL, self.all.ended()).await.ok();
             }
             match self.socket.accept().await {
                 Ok(accepted) => return accepted,
@@ -70,13 +70,13 @@ impl<S: Service + Gate> Port<S> {
         }
     }
 
-    fn has_room(&self) -> bool {
-        let has_room = if self.is_protected {
-            self.own.0.has_room(&self.own.1)
+    fn has_capacity(&self) -> bool {
+        let has_capacity = if self.is_protected {
+            self.own.0.has_capacity(&self.own.1)
         } else {
-            self.all.has_room(&self.serving.service.connection_limits())
+            self.all.has_capacity(&self.serving.service.connection_limits())
         };
-        has_room && self.newcomers.make_room(Instant::now())
+        has_capacity && self.newcomers.free_space(Instant::now())
     }
 
     /// Counts a connection and returns its delay, or `None` if a limit rejects it.

@@ -104,7 +104,7 @@ pub(super) enum Admission {
 
 impl Connections {
     /// Returns whether to accept another connection or leave it in the backlog.
-    pub(super) fn has_room(&self, limits: &ConnectionLimits) -> bool {
+    pub(super) fn has_capacity(&self, limits: &ConnectionLimits) -> bool {
         self.open < limits.all.saturating_add(FOR_NODES)
     }
 
@@ -182,7 +182,7 @@ mod tests {
         Caller { ip, most: usize::MAX, is_node: false, is_protected: false }
     }
 
-    fn is_refused(admission: &Admission) -> bool {
+    fn is_rejected(admission: &Admission) -> bool {
         matches!(admission, Admission::Refused { .. })
     }
 
@@ -193,14 +193,14 @@ mod tests {
         for ip in [A, B] {
             assert_eq!(connections.admit(client(ip), &limits, 0), AT_ONCE);
         }
-        assert!(is_refused(&connections.admit(client(B), &limits, 0)));
+        assert!(is_rejected(&connections.admit(client(B), &limits, 0)));
         let raised = ConnectionLimits { all: 3, ..limits.clone() };
         assert_eq!(connections.admit(client(B), &raised, 0), AT_ONCE, "it may change");
         for ip in [A, B] {
             connections.ended(ip);
         }
         assert_eq!(connections.admit(client(B), &limits, 0), AT_ONCE);
-        assert!(connections.has_room(&limits));
+        assert!(connections.has_capacity(&limits));
     }
 
     #[test]
@@ -211,7 +211,7 @@ mod tests {
         for _ in 0..PER_NODE {
             assert_eq!(connections.admit(node, &limits, 0), AT_ONCE);
         }
-        assert!(is_refused(&connections.admit(node, &limits, 0)));
+        assert!(is_rejected(&connections.admit(node, &limits, 0)));
     }
 
     #[test]
@@ -221,7 +221,7 @@ mod tests {
         assert_eq!(connections.admit(client(B), &limits, 0), AT_ONCE);
         let protected = Caller { most: 1, is_protected: true, ..client(A) };
         assert_eq!(connections.admit(protected, &limits, 0), AT_ONCE);
-        assert!(is_refused(&connections.admit(protected, &limits, 0)));
+        assert!(is_rejected(&connections.admit(protected, &limits, 0)));
     }
 
     #[test]
@@ -255,7 +255,7 @@ mod tests {
                 "a burst of two, then two per second"
             );
         }
-        let more = std::iter::repeat_with(admit).take_while(|admission| !is_refused(admission));
+        let more = std::iter::repeat_with(admit).take_while(|admission| !is_rejected(admission));
         assert_eq!(more.count(), 17, "no connection waits for more than ten seconds");
     }
 }

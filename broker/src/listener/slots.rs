@@ -31,8 +31,8 @@ impl Open {
         })
     }
 
-    pub(super) fn has_room(&self, limits: &ConnectionLimits) -> bool {
-        self.connections.lock().has_room(limits)
+    pub(super) fn has_capacity(&self, limits: &ConnectionLimits) -> bool {
+        self.connections.lock().has_capacity(limits)
     }
 
     /// Returns when a connection has ended.

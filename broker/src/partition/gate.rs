@@ -101,9 +101,9 @@ impl LogDirGate {
         self.of_any.send_modify(|count| *count += 1);
     }
 
-    fn probed(&self, found_room: bool, now_ms: u64) {
+    fn probed(&self, found_space: bool, now_ms: u64) {
         let mut gate = self.gate.lock();
-        if gate.probed(found_room, now_ms) {
+        if gate.probed(found_space, now_ms) {
             self.announce(gate.writes());
             tracing::info!("disk space is available again; accepting writes");
         }
@@ -116,10 +116,10 @@ impl LogDirGate {
         clock: Arc<dyn Clock>,
         shutdown: CancellationToken,
     ) {
-        shutdown.run_until_cancelled(self.look_for_room(&probe, &*clock)).await;
+        shutdown.run_until_cancelled(self.look_for_space(&probe, &*clock)).await;
     }
 
-    async fn look_for_room(&self, probe: &Probe, clock: &dyn Clock) {
+    async fn look_for_space(&self, probe: &Probe, clock: &dyn Clock) {
         let mut changes = self.changes.subscribe();
         // Cannot fail, because `self` owns the sender.
         while changes.wait_for(|writes| *writes == Writes::Full).await.is_ok() {
@@ -129,7 +129,7 @@ impl LogDirGate {
             }
             let probe = Arc::clone(probe);
             let probed = tokio::task::spawn_blocking(move || probe()).await;
-            let found_room = match probed {
+            let found_space = match probed {
                 Ok(Err(error)) if !error.is_transient() => {
                     self.refused(&error);
                     false
@@ -137,7 +137,7 @@ impl LogDirGate {
                 Ok(probed) => probed.is_ok(),
                 Err(_) => false,
             };
-            self.probed(found_room, clock.monotonic_ms());
+            self.probed(found_space, clock.monotonic_ms());
         }
     }
 }

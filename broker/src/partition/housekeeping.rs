@@ -99,7 +99,7 @@ impl Partitions {
     }
 
     /// Releases the directory locks after [`Partitions::close`].
-    pub(crate) fn release_folders(&self) {
+    pub(crate) fn release_dirs(&self) {
         self.directories().release();
     }
 

@@ -306,7 +306,7 @@ impl Partitions {
                 Slot::Online(Arc::clone(online))
             }
             Some(Slot::Offline) => Slot::Offline,
-            Some(Slot::NoRoom) if self.has_no_room(&(topic.id, index)) => Slot::NoRoom,
+            Some(Slot::NoRoom) if self.has_no_space(&(topic.id, index)) => Slot::NoRoom,
             _ => {
                 let slot = self.open(topic, index, partition, settings);
                 if let Slot::Online(opened) = &slot {
@@ -450,7 +450,7 @@ impl Partitions {
     }
 
     /// Whether the directory that the replica's log goes to is full.
-    fn has_no_room(&self, key: &Key) -> bool {
+    fn has_no_space(&self, key: &Key) -> bool {
         let home = self.directories.place(key).and_then(|place| self.directories.at(place));
         home.unwrap_or(self.directories.first()).gate.writes() == Writes::Full
     }

@@ -181,7 +181,7 @@ async fn tries_announced_address() {
     let request = HeartbeatRequest::default();
     for _ in 0..2 {
         let refused = peers.call(2, Channel::Quorum, 4, &request, SOON).await.unwrap_err();
-        assert!(refused.is_refused(), "{refused}");
+        assert!(refused.is_rejected(), "{refused}");
     }
     peers.announced(2, "127.0.0.1", new.local_addr().unwrap().port());
     let asked = Arc::clone(&peers);
@@ -213,6 +213,6 @@ async fn dead_peer_rejects_two_consecutive_connections() {
     let request = HeartbeatRequest::default();
     for _ in 0..2 {
         let refused = peers.call(2, Channel::Quorum, 4, &request, SOON).await.unwrap_err();
-        assert!(refused.is_refused(), "{refused}");
+        assert!(refused.is_rejected(), "{refused}");
     }
 }

@@ -20,7 +20,7 @@ pub(super) struct Listed<'a> {
 
 /// Allows a directory at a new path only if its old path is no longer listed or the two were
 /// swapped.
-pub(super) fn refuse_copies(listed: &[Listed<'_>]) -> Result<(), StartError> {
+pub(super) fn reject_copies(listed: &[Listed<'_>]) -> Result<(), StartError> {
     let was_in_use = |id: Uuid| listed.iter().any(|any| any.known == Some(id));
     for moved in listed.iter().filter(|at| at.found.is_some() && at.found != at.known) {
         let claims_it = |other: &&Listed<'_>| {
@@ -53,13 +53,13 @@ mod tests {
             replaced: Vec::new(),
             found: id(*found),
         });
-        refuse_copies(&listed.collect::<Vec<_>>()).is_ok()
+        reject_copies(&listed.collect::<Vec<_>>()).is_ok()
     }
 
     #[test]
     fn rejects_snapshot_regardless_of_original() {
-        let (is_there, is_away, is_empty, has_moved) = ((1, 1), (1, 0), (1, 9), (0, 1));
-        for original in [is_there, is_away, is_empty, has_moved] {
+        let (is_there, is_unavailable, is_empty, has_moved) = ((1, 1), (1, 0), (1, 9), (0, 1));
+        for original in [is_there, is_unavailable, is_empty, has_moved] {
             for snapshot in [(0, 1), (2, 1)] {
                 assert!(!starts(&[original, snapshot]), "{original:?} {snapshot:?}");
                 assert!(!starts(&[snapshot, original]), "{snapshot:?} {original:?}");

@@ -9,16 +9,16 @@ use storage::{Disk, DiskError, Flusher, LogDir, LogDirError, probe_room};
 use tokio_util::sync::CancellationToken;
 
 use super::StartError;
-use super::copies::{Listed, refuse_copies};
-use super::folder::take_folder;
+use super::copies::{Listed, reject_copies};
+use super::folder::take_dir;
 use crate::config::{Configs, list_items};
 use crate::entropy::SystemEntropy;
 use crate::partition::{ClosedDirectory, Directories, Directory, LogDirGate, Notes, Probe};
 
 /// Free space required before a full directory accepts writes again.
-const ROOM_BYTES: u64 = 8 << 20;
+const SPACE_BYTES: u64 = 8 << 20;
 /// The probe file used to test for free space.
-const ROOM_FILE: &str = "room.trial";
+const SPACE_FILE: &str = "room.trial";
 
 /// Returns the additional log directories. A list without the data directory was meant for another
 /// broker and is ignored.
@@ -92,7 +92,7 @@ impl Opener<'_> {
                 }
             }
         }
-        refuse_copies(&listed)?;
+        reject_copies(&listed)?;
         if let Some(notes) = &mut notes {
             let opened =
                 further.iter().map(|directory| notes.opened(directory.id, &directory.name));
@@ -131,7 +131,7 @@ impl Opener<'_> {
             let why = "it has files but no meta.properties: use an empty directory";
             return Err(Unopened::Offline(why.to_owned()));
         }
-        let log_dir = take_folder(self.disk, path, self.stop).map_err(|error| match error {
+        let log_dir = take_dir(self.disk, path, self.stop).map_err(|error| match error {
             LogDirError::Locked { .. } => refused(error.into()),
             other => Unopened::Offline(other.to_string()),
         })?;
@@ -169,8 +169,8 @@ enum Unopened {
 
 /// Returns a probe for free space in a full directory.
 pub(super) fn probe(disk: &Arc<dyn Disk>, dir: &Path) -> Probe {
-    let (disk, file) = (Arc::clone(disk), dir.join(ROOM_FILE));
-    Arc::new(move || probe_room(&*disk, &file, ROOM_BYTES))
+    let (disk, file) = (Arc::clone(disk), dir.join(SPACE_FILE));
+    Arc::new(move || probe_room(&*disk, &file, SPACE_BYTES))
 }
 
 /// Returns the broker epoch of all directories' clean shutdown, or -1 if any was unclean or

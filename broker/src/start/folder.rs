@@ -13,12 +13,12 @@ use crate::partition::LogDirGate;
 const RESERVE_FILE: &str = "metadata.reserve";
 const RESERVE_BYTES: u64 = 4 << 20;
 /// Number of attempts to lock the directory, and the delay between them.
-const FOLDER_LOOKS: u32 = 100;
-const FOLDER_LOOK_PAUSE: Duration = Duration::from_millis(100);
+const DIR_LOOKS: u32 = 100;
+const DIR_LOOK_PAUSE: Duration = Duration::from_millis(100);
 
 /// Opens the directory, waiting for its lock. A force-deleted pod's process may still be running,
 /// and each failed start would lengthen CrashLoopBackOff.
-pub(super) fn take_folder(
+pub(super) fn take_dir(
     disk: &Arc<dyn Disk>,
     dir: &Path,
     stop: &CancellationToken,
@@ -26,16 +26,16 @@ pub(super) fn take_folder(
     let mut looks = 0;
     loop {
         match LogDir::open(Arc::clone(disk), dir) {
-            Err(LogDirError::Locked { .. }) if looks < FOLDER_LOOKS && !stop.is_cancelled() => {
+            Err(LogDirError::Locked { .. }) if looks < DIR_LOOKS && !stop.is_cancelled() => {
                 if looks == 0 {
                     tracing::warn!(
                         "{} is in use by another process; waiting {:?} for it to end",
                         dir.display(),
-                        FOLDER_LOOK_PAUSE * FOLDER_LOOKS
+                        DIR_LOOK_PAUSE * DIR_LOOKS
                     );
                 }
                 looks += 1;
-                std::thread::sleep(FOLDER_LOOK_PAUSE);
+                std::thread::sleep(DIR_LOOK_PAUSE);
             }
             opened => return opened,
         }
@@ -76,7 +76,7 @@ mod tests {
             }
             Ok(())
         });
-        let taken = take_folder(&disk, dir.path(), &stop);
+        let taken = take_dir(&disk, dir.path(), &stop);
         assert!(matches!(taken, Err(LogDirError::Locked { .. })), "{taken:?}");
         assert_eq!(looks.load(Ordering::Relaxed), 3);
     }

@@ -138,7 +138,7 @@ impl BrokerHandle {
         let threads = self.threads;
         let ended = tokio::task::spawn_blocking(move || {
             end_threads(&broker, threads);
-            broker.partitions.release_folders();
+            broker.partitions.release_dirs();
         });
         ended.await.ok();
     }
@@ -159,7 +159,7 @@ impl BrokerHandle {
             end_threads(&broker, threads);
             let closed = broker.partitions.close(broker.cluster.broker_epoch.load());
             // A lingering connection may keep the broker alive, so release its directories now.
-            broker.partitions.release_folders();
+            broker.partitions.release_dirs();
             closed
         })
         .await;

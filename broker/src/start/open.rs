@@ -15,7 +15,7 @@ use tokio_util::task::TaskTracker;
 use super::StartError;
 use super::directories::{self, Opener};
 use super::error::FoundingError;
-use super::folder::{reserve, take_folder};
+use super::folder::{reserve, take_dir};
 use super::handle::Threads;
 use super::settings::{controller_settings, millis, peer_settings, quorum_timing};
 use crate::authorization::Authorization;
@@ -79,7 +79,7 @@ impl Parts {
             Arc::new(BoundedDisk::new(Arc::new(OsDisk), descriptors::log_files(self.descriptors)));
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
         let dir = self.config.data_dir.clone();
-        let log_dir = Arc::new(take_folder(&disk, &dir, &self.stop)?);
+        let log_dir = Arc::new(take_dir(&disk, &dir, &self.stop)?);
         let identity = self.identity(&*disk, &log_dir)?;
         let gate = LogDirGate::new(Arc::clone(&self.failed));
         let reserve = reserve(&disk, &dir, &gate);

@@ -259,7 +259,7 @@ impl TransactionCoordinator {
 }
 
 /// Time after which a slow load is marked as failing.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Replayed for Replay {
     type Error = ReplayError;
@@ -449,7 +449,7 @@ impl Inner {
             );
             Ok(())
         };
-        load::wait_until_committed(&*self.log, slot.led, PATIENCE, meanwhile).await?;
+        load::wait_until_committed(&*self.log, slot.led, TIMEOUT, meanwhile).await?;
         let (replay, skipped) =
             load::read(&self.log, slot.led, self.load_bytes, Replay::default()).await?;
         if skipped > 0 {

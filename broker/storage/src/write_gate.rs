@@ -78,11 +78,11 @@ impl WriteGate {
     }
 
     /// Records the result of a probe. Returns whether writes resume.
-    pub fn probed(&mut self, found_room: bool, now_ms: u64) -> bool {
+    pub fn probed(&mut self, found_space: bool, now_ms: u64) -> bool {
         if self.writes != Writes::Full {
             return false;
         }
-        if !found_room {
+        if !found_space {
             self.probe_at_ms = Some(now_ms.saturating_add(self.pause_ms.max(FIRST_PAUSE_MS)));
             return false;
         }

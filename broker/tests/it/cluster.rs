@@ -12,7 +12,7 @@ use crate::support::own_addresses;
 use crate::three::Cluster;
 
 /// Timeout that only a hung test reaches.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(crate) async fn create(client: &Client, topic: &str, partitions: i32) {
     let topic = NewTopic::new(topic).with_partitions(partitions);
@@ -30,7 +30,7 @@ pub(crate) async fn write(producer: &Producer, topic: &'static str, range: std::
     for i in range {
         let record = ProducerRecord::new(topic, format!("{i}"));
         let delivery = producer.send(record).await.unwrap();
-        tokio::time::timeout(PATIENCE, delivery).await.expect("a write hangs").unwrap();
+        tokio::time::timeout(TIMEOUT, delivery).await.expect("a write hangs").unwrap();
     }
 }
 
@@ -49,7 +49,7 @@ pub(crate) async fn read_all(
     consumer.assign((0..partitions).map(|p| TopicPartition::new(topic, p)).collect());
     let mut values = Vec::new();
     let begun = Instant::now();
-    while values.len() < count && begun.elapsed() < PATIENCE {
+    while values.len() < count && begun.elapsed() < TIMEOUT {
         for record in consumer.poll(Duration::from_millis(200)).await.unwrap() {
             let text = String::from_utf8(record.value.unwrap().to_vec()).unwrap();
             values.push(text.parse().unwrap());
@@ -65,7 +65,7 @@ pub(crate) async fn in_sync(client: &Client, topic: &str) {
         if described[0].partitions.iter().all(|p| p.isr.len() == 3 && p.leader >= 0) {
             return;
         }
-        assert!(begun.elapsed() < PATIENCE, "never in sync: {described:?}");
+        assert!(begun.elapsed() < TIMEOUT, "never in sync: {described:?}");
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
 }
@@ -122,7 +122,7 @@ async fn voters_reconnect_after_all_addresses_change() {
         cluster.brokers[id] = Some(cluster.boot(id).await);
     }
     for broker in cluster.brokers.iter().flatten() {
-        let ready = tokio::time::timeout(PATIENCE, broker.ready()).await;
+        let ready = tokio::time::timeout(TIMEOUT, broker.ready()).await;
         ready.expect("they have not found each other").unwrap();
     }
     create(&cluster.client(), "after", 1).await;
@@ -167,7 +167,7 @@ async fn recreates_deleted_topic_after_all_brokers_are_killed() {
     }
     let begun = Instant::now();
     while (0..3).any(|id| cluster.folder(id).join("t-0").exists()) {
-        assert!(begun.elapsed() < PATIENCE, "a replica of the deleted topic stays");
+        assert!(begun.elapsed() < TIMEOUT, "a replica of the deleted topic stays");
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
     for id in 0..3 {

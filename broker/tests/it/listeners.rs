@@ -56,7 +56,7 @@ async fn call<R: Request>(addr: SocketAddr, version: i16, request: &R) -> R::Res
     conn.receive::<R>(version, id).await
 }
 
-async fn is_refused<R: Request>(addr: SocketAddr, version: i16, request: &R) -> bool {
+async fn is_rejected<R: Request>(addr: SocketAddr, version: i16, request: &R) -> bool {
     let mut conn = Conn::to(addr).await;
     conn.send(version, request).await;
     conn.frame().await.is_none()
@@ -116,8 +116,8 @@ async fn use_listeners() {
     let controllers = DescribeClusterRequest { endpoint_type: 2, ..Default::default() };
     let controllers = call(at("controller"), 1, &controllers).await.brokers;
     assert_eq!(controllers[0].port, i32::from(at("controller").port()));
-    assert!(is_refused(at("controller"), 12, &MetadataRequest::default()).await);
-    assert!(is_refused(at("outside"), 1, &BrokerHeartbeatRequest::default()).await);
+    assert!(is_rejected(at("controller"), 12, &MetadataRequest::default()).await);
+    assert!(is_rejected(at("outside"), 1, &BrokerHeartbeatRequest::default()).await);
     for broker in brokers {
         broker.close().await.unwrap();
     }

@@ -183,17 +183,17 @@ async fn directory_snapshot_does_not_replace_original() {
         std::fs::hard_link(original.join(file), snapshot.join(file)).unwrap();
     }
     let dirs = [&first, &snapshot, &original].map(|path| path.display().to_string());
-    let is_refused = async || {
+    let is_rejected = async || {
         let config = wire::config(&first).with("log.dirs", &dirs.join(","));
         let error = Broker::start(config).await.expect_err("it starts").to_string();
         assert!(error.starts_with(&format!("{} has the id of", dirs[1])), "{error}");
     };
-    is_refused().await;
+    is_rejected().await;
     let away = root.path().join("unmounted");
     std::fs::rename(&original, &away).unwrap();
-    is_refused().await;
+    is_rejected().await;
     std::fs::create_dir(&original).unwrap();
-    is_refused().await;
+    is_rejected().await;
 }
 
 fn move_to(path: &str, partition: i32) -> AlterReplicaLogDirsRequest {

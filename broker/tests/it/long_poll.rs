@@ -7,7 +7,7 @@ use protocol::messages::fetch_request::FetchTopic;
 use crate::wire::*;
 
 /// Much shorter than the fetch's maximum wait, and much longer than a response takes.
-const PATIENCE: Duration = Duration::from_millis(LONG_MS as u64 / 2);
+const TIMEOUT: Duration = Duration::from_millis(LONG_MS as u64 / 2);
 
 #[tokio::test]
 async fn a_waiting_fetch_is_woken_by_a_record() {
@@ -60,7 +60,7 @@ async fn fetch_does_not_wait_when_response_is_full() {
     for restart in [false, true] {
         // From memory, and from the file.
         let answer = conn.call(12, &request);
-        let response = tokio::time::timeout(PATIENCE, answer).await.expect("no wait");
+        let response = tokio::time::timeout(TIMEOUT, answer).await.expect("no wait");
         assert_eq!(decode(&response.responses[0].partitions[0].records).len(), 2, "{restart}");
         if !restart {
             broker.shutdown().await.unwrap();

@@ -18,7 +18,7 @@ use crate::three::Cluster;
 
 const TOPIC: &str = "__consumer_offsets";
 /// Timeout that only a hung test reaches.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 async fn coordinator(conn: &mut Conn) -> FindCoordinatorResponse {
     let request = FindCoordinatorRequest { key: "g".into(), ..Default::default() };
@@ -65,7 +65,7 @@ async fn finds_offsets_regardless_of_requested_partition_count() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn groups_wait_for_brokers_that_have_not_started() {
-    tokio::time::timeout(PATIENCE, found_when_all_have_come())
+    tokio::time::timeout(TIMEOUT, found_when_all_have_come())
         .await
         .expect("no coordinator was found");
 }
@@ -104,7 +104,7 @@ async fn fetch(conn: &mut Conn, topic: &str) -> Result<i64, ErrorCode> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn serves_offsets_when_isr_is_below_minimum() {
-    tokio::time::timeout(PATIENCE, read_by_one_of_two()).await.expect("offsets are not read");
+    tokio::time::timeout(TIMEOUT, read_by_one_of_two()).await.expect("offsets are not read");
 }
 
 async fn read_by_one_of_two() {

@@ -12,7 +12,7 @@ use crate::up::preview;
 /// Exit code if a resource would be created or changed.
 const CHANGES: u8 = 3;
 /// Exit code if a resource would be rejected.
-const REFUSED: u8 = 4;
+const REJECTED: u8 = 4;
 
 const EXAMPLES: &str = "Examples:
   vltava plan -f topics/                             against the broker on this machine
@@ -53,8 +53,8 @@ pub(crate) async fn run(args: PlanArgs) -> anyhow::Result<ExitCode> {
     let mut out = std::io::stdout().lock();
     report.write(&mut out)?;
     out.flush()?;
-    Ok(match (report.is_refused(), report.has_changes()) {
-        (true, _) => ExitCode::from(REFUSED),
+    Ok(match (report.is_rejected(), report.has_changes()) {
+        (true, _) => ExitCode::from(REJECTED),
         (false, true) => ExitCode::from(CHANGES),
         (false, false) => ExitCode::SUCCESS,
     })

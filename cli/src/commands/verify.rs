@@ -23,7 +23,7 @@ const RETRY_TIMEOUT_MS: u32 = 120_000;
 /// Number of distinct keys, to spread records over the partitions.
 const KEYS: u64 = 101;
 /// Idle timeout while expected records are still missing.
-const READ_PATIENCE: Duration = Duration::from_secs(60);
+const READ_TIMEOUT: Duration = Duration::from_secs(60);
 
 const EXAMPLES: &str = "Examples:
   vltava verify checked --seconds 60 --rate 500
@@ -175,7 +175,7 @@ async fn read(client: &Client, topic: &str, run: &str) -> anyhow::Result<Read> {
                 found.entry(record.partition).or_default().push((record.offset, number));
             }
         }
-        if last_record.elapsed() > READ_PATIENCE {
+        if last_record.elapsed() > READ_TIMEOUT {
             bail!("nothing more can be read, although partitions {:?} have more", ends.keys());
         }
     }

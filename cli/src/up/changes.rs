@@ -77,7 +77,7 @@ impl Engine {
         let (platform, not_taken) = start::start(site, broker, connect).await?;
         self.platform = Some(platform);
         self.start_registry_again(before.registry).await;
-        Ok(not_taken.into_iter().map(|failed| self.refuse_settings(failed)).collect())
+        Ok(not_taken.into_iter().map(|failed| self.reject_settings(failed)).collect())
     }
 
     /// Restores the registry after a restart if its object is invalid or briefly missing, because
@@ -92,7 +92,7 @@ impl Engine {
     }
 
     /// Attributes a settings error to the object that specified them.
-    fn refuse_settings(&self, (part, error): NotTaken) -> (ObjectKey, ApplyError) {
+    fn reject_settings(&self, (part, error): NotTaken) -> (ObjectKey, ApplyError) {
         let described = self.desired.config(part);
         let key = described.and_then(|(_, config)| start::named_in(&error.to_string(), config));
         let key = key.map(str::to_owned);

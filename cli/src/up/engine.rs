@@ -164,7 +164,7 @@ impl Engine {
         }
         let before = std::mem::take(&mut self.desired);
         self.desired = Desired::read(&self.files).after(before);
-        self.desired.refuse_other_registry_topic(self.memory.settings.registry.as_ref());
+        self.desired.reject_other_registry_topic(self.memory.settings.registry.as_ref());
         if let Some(platform) = &self.platform {
             self.desired.note_absent_registry(&platform.running.registry);
             self.desired.use_registry_at(platform.site.registry);

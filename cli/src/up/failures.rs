@@ -14,7 +14,7 @@ use super::status::Status;
 /// Initial retry backoff. Doubles on each failure.
 const BACKOFF: Backoff = Backoff::from_millis(500, 30_000);
 /// Attempts after which a transient failure is reported as stalled.
-const PATIENCE: u32 = 6;
+const TIMEOUT: u32 = 6;
 
 /// A change that failed and when to try again.
 #[derive(Debug)]
@@ -87,7 +87,7 @@ impl Failures {
         let shown =
             |(key, failure): &(&ObjectKey, &Failure)| failure.is_restart || planned.contains(*key);
         for (key, failure) in self.0.iter().filter(shown) {
-            let lasting = !failure.error.transient || failure.tries >= PATIENCE;
+            let lasting = !failure.error.transient || failure.tries >= TIMEOUT;
             waiting |= !lasting;
             let status = match desired.place(key, failure.error.key.as_deref()) {
                 Some(place) if lasting => {

@@ -78,7 +78,7 @@ impl Desired {
     }
 
     /// Rejects a change to a SchemaRegistry's topic, as Kubernetes does.
-    pub(crate) fn refuse_other_registry_topic(&mut self, last: Option<&LastRegistry>) {
+    pub(crate) fn reject_other_registry_topic(&mut self, last: Option<&LastRegistry>) {
         let Some(LastRegistry { name, topic, .. }) = last else { return };
         let changed = self.registry.take_if(|o| o.name == *name && o.spec.config.topic != *topic);
         let Some(object) = changed else { return };

@@ -26,11 +26,11 @@ impl Desired {
     pub(crate) fn is_taken_out(&self, kind: Kind, file: &Path) -> bool {
         let can_be_made_again = matches!(kind, Kind::Connector | Kind::StreamsApp);
         self.is_given(file)
-            && (can_be_made_again || !self.is_moved_inside(file) && !self.may_be_refused(kind))
+            && (can_be_made_again || !self.is_moved_inside(file) && !self.may_be_rejected(kind))
     }
 
     /// Returns whether a rejected document could be an object of `kind`.
-    pub(crate) fn may_be_refused(&self, kind: Kind) -> bool {
+    pub(crate) fn may_be_rejected(&self, kind: Kind) -> bool {
         !self.anonymous.is_empty() || self.refused.keys().any(|key| key.kind == kind)
     }
 

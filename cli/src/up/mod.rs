@@ -124,7 +124,7 @@ pub(crate) async fn run(config: UpConfig, console: &Console) -> anyhow::Result<E
     let mut desired = Desired::read(&files);
     let registry = SocketAddr::new(config.bind, config.registry_port);
     let last_registry = memory.settings.registry.as_ref();
-    desired.refuse_other_registry_topic(last_registry);
+    desired.reject_other_registry_topic(last_registry);
     last_registry.map_or(Ok(()), |last| last.check_address(&desired))?;
     let registry = registry::free_address(registry, desired.needs_registry_port(last_registry))?;
     desired.use_registry_at(registry);

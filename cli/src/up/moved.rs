@@ -56,12 +56,12 @@ pub(super) fn moved_to(
     let is_same_text = absolute(&old.join(connector.spec.config.get("file")?)) == from;
     let new = new.parent()?.canonicalize().ok()?;
     let data_dir = data_dir.canonicalize().ok()?;
-    let is_moved = !old.exists() && data_dir.starts_with(moved_folder(old, &new));
+    let is_moved = !old.exists() && data_dir.starts_with(moved_dir(old, &new));
     (to != from && is_same_text && is_moved).then_some(to)
 }
 
 /// Returns the directory whose move turned `old` into `new`: `new` or an ancestor.
-fn moved_folder<'a>(old: &Path, new: &'a Path) -> &'a Path {
+fn moved_dir<'a>(old: &Path, new: &'a Path) -> &'a Path {
     let mut moved = new;
     for (old, new) in old.ancestors().zip(new.ancestors()) {
         if old.file_name() != new.file_name() {

@@ -12,7 +12,7 @@ use super::desired::{Desired, kafka_name_of};
 use super::platform::{Platform, RunningApp};
 
 /// Number of restarts after which a worker is reported as failed.
-const PATIENCE: u64 = 3;
+const TIMEOUT: u64 = 3;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ObserveError {
@@ -144,7 +144,7 @@ fn app(running: &RunningApp) -> ActualApp {
     let state = match status.state {
         WorkerState::Running => AppState::Running,
         // The worker keeps retrying but is unlikely to recover.
-        WorkerState::PendingError if status.restarts >= PATIENCE => {
+        WorkerState::PendingError if status.restarts >= TIMEOUT => {
             AppState::Failed(status.message.clone().unwrap_or_default())
         }
         WorkerState::Error | WorkerState::NotRunning => {

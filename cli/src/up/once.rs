@@ -14,7 +14,7 @@ use super::reconcile::connector;
 use super::status::Status;
 
 /// Maximum wait for an app before the next pass.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns whether every Ready stage is drained. The others are stalled and never finish.
 pub(crate) async fn is_used_up(
@@ -61,7 +61,7 @@ async fn is_done(platform: &Platform, desired: &Desired, key: &ObjectKey) -> boo
         }
         _ => match platform.apps.get(&key.name) {
             Some(app) => {
-                let caught_up = tokio::time::timeout(PATIENCE, app.worker.caught_up()).await;
+                let caught_up = tokio::time::timeout(TIMEOUT, app.worker.caught_up()).await;
                 matches!(caught_up, Ok(Ok(())))
             }
             None => true,

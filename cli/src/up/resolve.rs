@@ -107,7 +107,7 @@ impl Desired {
                     owners.insert(kafka_name, place);
                     self.topics.insert(topic.name.clone(), topic);
                 }
-                Err(refusal) => self.refuse_twin(key, refusal),
+                Err(refusal) => self.reject_twin(key, refusal),
             }
         }
     }
@@ -121,7 +121,7 @@ impl Desired {
                 Ok(()) => {
                     self.connectors.insert(connector.name.clone(), connector);
                 }
-                Err(refusal) => self.refuse_twin(key, refusal),
+                Err(refusal) => self.reject_twin(key, refusal),
             }
         }
     }
@@ -147,13 +147,13 @@ impl Desired {
                 Ok(app) => {
                     self.apps.insert(app.declared.name.clone(), app);
                 }
-                Err(refusal) => self.refuse_twin(key, refusal),
+                Err(refusal) => self.reject_twin(key, refusal),
             }
         }
     }
 
     /// Rejects a document. A valid document with the same name is unaffected.
-    fn refuse_twin(&mut self, key: ObjectKey, refusal: Refusal) {
+    fn reject_twin(&mut self, key: ObjectKey, refusal: Refusal) {
         let taken = match key.kind {
             Kind::Topic => self.topics.contains_key(&key.name),
             Kind::Connector => self.connectors.contains_key(&key.name),

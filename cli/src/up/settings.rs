@@ -146,7 +146,7 @@ impl Desired {
         }
         let is_gone = match last.and_then(|last| last.file.as_deref()) {
             Some(file) => self.is_taken_out(part.kind(), file),
-            None => !self.may_be_refused(part.kind()),
+            None => !self.may_be_rejected(part.kind()),
         };
         if is_gone { Some(Config::new()) } else { last.map(|last| last.config.clone()) }
     }

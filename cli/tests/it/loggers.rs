@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::process::{PATIENCE, Up};
+use crate::process::{TIMEOUT, Up};
 
 /// Starts `vltava connect` and returns it with its REST address.
 fn worker(kafka: &str) -> (Up, String) {
@@ -61,7 +61,7 @@ async fn levels_are_shown_and_changed_in_one_worker_or_in_all() {
     assert_eq!(put(&one, "loud").await.0, 404);
 
     let (second, _) = worker(&broker.kafka());
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while !second.all().contains(r#"name="connect::herder""#) {
         assert!(Instant::now() < deadline, "{}", second.all());
         let all = format!("{loggers}/connect::herder?scope=cluster");

@@ -7,7 +7,7 @@ use std::sync::{Arc, Condvar, Mutex};
 use std::time::{Duration, Instant};
 
 /// Timeout that only a hung test reaches.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A running `vltava up`.
 pub(crate) struct Up {
@@ -45,7 +45,7 @@ impl Up {
 
     /// Waits for a line containing `text`, from line `from`. Returns its index and content.
     pub(crate) fn wait_for_from(&self, from: usize, text: &str) -> (usize, String) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         let mut lines = self.said.0.lock().expect("no panic while locked");
         loop {
             let found = lines.iter().enumerate().skip(from).find(|(_, line)| line.contains(text));
@@ -90,7 +90,7 @@ impl Up {
 
     /// Waits for the process to exit.
     pub(crate) fn end(mut self) -> (ExitStatus, String) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         let status = loop {
             if let Some(status) = self.child.try_wait().expect("a child of ours") {
                 break status;
@@ -203,7 +203,7 @@ impl Example {
     }
 
     pub(crate) fn wait_until(&self, up: &Up, what: &str, there: impl Fn(&Self) -> bool) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         while !there(self) {
             assert!(Instant::now() < deadline, "no {what}; said:\n{}", up.all());
             std::thread::sleep(Duration::from_millis(20));

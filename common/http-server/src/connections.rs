@@ -19,7 +19,7 @@ pub(crate) struct Connections {
 
 impl Connections {
     /// Waits until fewer than `limit` connections are open.
-    pub(crate) async fn make_room(&mut self, limit: usize) {
+    pub(crate) async fn free_space(&mut self, limit: usize) {
         loop {
             while self.tasks.try_join_next().is_some() {}
             self.open.retain(|(task, _)| !task.is_finished());

@@ -66,7 +66,8 @@ pub(crate) async fn accept_all<S, H>(
                 continue;
             }
         };
-        if shutdown.run_until_cancelled(connections.make_room(limits.connections)).await.is_none() {
+        if shutdown.run_until_cancelled(connections.free_space(limits.connections)).await.is_none()
+        {
             break;
         }
         // Streamed responses must not wait for ACKs. A failure here only adds latency.

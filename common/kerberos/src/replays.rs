@@ -64,7 +64,7 @@ impl Replays {
         }
         self.entries += 1;
         if self.entries > self.limit {
-            self.make_room(oldest);
+            self.free_space(oldest);
         }
         Ok(())
     }
@@ -73,7 +73,7 @@ impl Replays {
         (self.hasher.hash_one(client) % GROUPS) as usize
     }
 
-    fn make_room(&mut self, oldest: i64) {
+    fn free_space(&mut self, oldest: i64) {
         self.entries -= self.groups.iter_mut().map(|group| group.expire(oldest)).sum::<usize>();
         if self.entries > self.limit
             && let Some(largest) = self.groups.iter_mut().max_by_key(|group| group.seen.len())

@@ -16,7 +16,7 @@ use serde_json::json;
 
 use super::*;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 async fn api(cluster: &ProtectedBroker, keys: &Properties) -> SocketAddr {
     let access = Arc::new(Access::new(keys, &cluster.broker.bootstrap()).unwrap().unwrap());
@@ -29,13 +29,13 @@ async fn api(cluster: &ProtectedBroker, keys: &Properties) -> SocketAddr {
     });
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let address = listener.local_addr().unwrap();
-    let limits = Limits { connections: 16, request_timeout: PATIENCE };
+    let limits = Limits { connections: 16, request_timeout: TIMEOUT };
     tokio::spawn(serve(Some(&access), listener, router, limits, CancellationToken::new()));
     address
 }
 
 fn get(keys: &Properties, url: String) -> reqwest::RequestBuilder {
-    transport::http::client(keys).unwrap().timeout(PATIENCE).build().unwrap().get(url)
+    transport::http::client(keys).unwrap().timeout(TIMEOUT).build().unwrap().get(url)
 }
 
 async fn status(request: reqwest::RequestBuilder) -> u16 {

@@ -17,7 +17,7 @@ pub(crate) struct Limits {
     idle_ms: Option<i64>,
     folders: usize,
     /// Applies only when rotating by record time.
-    has_one_folder: bool,
+    has_one_dir: bool,
     zone: TimeZone,
 }
 
@@ -32,7 +32,7 @@ impl Limits {
             schedule_ms: positive(keys::ROTATE_SCHEDULE),
             idle_ms: positive(keys::ROTATE_IDLE),
             folders: positive(keys::MAX_OPEN_FILES).unwrap_or(keys::MOST_OPEN_FILES) as usize,
-            has_one_folder: record_time_ms.is_some() && parsed.is_true(keys::ROTATE_ON_CHANGE),
+            has_one_dir: record_time_ms.is_some() && parsed.is_true(keys::ROTATE_ON_CHANGE),
             zone,
         }
     }
@@ -72,7 +72,7 @@ impl Rotation {
             (Some(first), Some(time), Some(limit)) => time.saturating_sub(first) >= limit,
             _ => false,
         };
-        let is_one = limits.has_one_folder && place.time_ms.is_some();
+        let is_one = limits.has_one_dir && place.time_ms.is_some();
         let is_at_limit = self.folders.len() >= if is_one { 1 } else { limits.folders };
         is_late
             || self.due_ms.is_some_and(|due| now_ms >= due)

@@ -88,14 +88,14 @@ impl Life {
                 }
                 Admission::Replaced => return Departure::Replaced,
                 Admission::Refused(why) => {
-                    self.show_refused(&why);
+                    self.show_rejected(&why);
                     tokio::time::sleep(START_BACK_OFF).await;
                     membership.try_again();
                 }
                 Admission::OtherConfigTopic(protocol)
                     if OwnGroup::may_leave_workers_behind(protocol, &worker.peers.keys) =>
                 {
-                    self.show_refused(
+                    self.show_rejected(
                         "its workers do not all have the same config.storage.topic; give each set of topics its own group.id",
                     );
                     return Departure::OtherConfigTopic;
@@ -116,7 +116,7 @@ impl Life {
 
     /// Reports a rejection. This also applies to a previously admitted worker, which now runs
     /// nothing.
-    fn show_refused(&self, why: &str) {
+    fn show_rejected(&self, why: &str) {
         let why = format!("it cannot join the group.id {}: {why}", self.config.group_id);
         tracing::warn!(why, "the worker runs no connectors; trying again");
         self.phase.send_replace(Phase::Starting(format!("Worker is not in its group: {why}")));

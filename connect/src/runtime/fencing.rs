@@ -7,7 +7,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use connect_group::TaskId;
 
 /// Maximum number of producers fenced concurrently.
-const MAX_AT_ONCE: usize = 16;
+const MAX_CONCURRENT: usize = 16;
 
 /// A failure to fence a producer, which may still write.
 #[derive(Debug, thiserror::Error)]
@@ -35,7 +35,7 @@ pub async fn fence_tasks(
 ) -> Result<(), FencingError> {
     let ids: Vec<String> =
         (0..tasks).map(|task| transactional_id(group_id, &TaskId::new(connector, task))).collect();
-    stream::iter(ids).map(Ok).try_for_each_concurrent(MAX_AT_ONCE, |id| fence(client, id)).await
+    stream::iter(ids).map(Ok).try_for_each_concurrent(MAX_CONCURRENT, |id| fence(client, id)).await
 }
 
 async fn fence(client: &Client, transactional_id: String) -> Result<(), FencingError> {

@@ -9,13 +9,13 @@ use security::acl::{Acl, Operation, ResourceType};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::support::PATIENCE;
+use crate::support::TIMEOUT;
 
 async fn worker(cluster: &ProtectedBroker, files: &TempDir, keys: Properties) -> WorkerHandle {
     let mut config = WorkerConfig::local(&cluster.broker.bootstrap(), files.path());
     (config.offset_partitions, config.status_partitions, config.properties) = (1, 1, keys);
     let worker = Worker::start(config).await.unwrap();
-    tokio::time::timeout(PATIENCE, worker.herder().ready()).await.unwrap().unwrap();
+    tokio::time::timeout(TIMEOUT, worker.herder().ready()).await.unwrap().unwrap();
     worker
 }
 
@@ -34,12 +34,12 @@ async fn send(keys: &Properties, request: String) -> (u16, Value) {
             tokio::time::sleep(std::time::Duration::from_millis(20)).await;
         }
     };
-    tokio::time::timeout(PATIENCE, answered).await.unwrap()
+    tokio::time::timeout(TIMEOUT, answered).await.unwrap()
 }
 
 #[tokio::test]
 async fn enforces_group_acls_and_forwards_to_secured_or_open_leader() {
-    tokio::time::timeout(3 * PATIENCE, Box::pin(ask_workers_of_both_kinds())).await.unwrap();
+    tokio::time::timeout(3 * TIMEOUT, Box::pin(ask_workers_of_both_kinds())).await.unwrap();
 }
 
 async fn ask_workers_of_both_kinds() {

@@ -4,11 +4,11 @@ use broker_testing::protected::ProtectedBroker;
 use connect::WorkerConfig;
 use serde_json::json;
 
-use crate::support::{PATIENCE, Platform, append};
+use crate::support::{Platform, TIMEOUT, append};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tasks_use_worker_or_connector_credentials() {
-    tokio::time::timeout(2 * PATIENCE, Box::pin(run_connectors())).await.unwrap();
+    tokio::time::timeout(2 * TIMEOUT, Box::pin(run_connectors())).await.unwrap();
 }
 
 async fn run_connectors() {

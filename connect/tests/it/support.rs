@@ -13,7 +13,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 /// Timeout for any test operation.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A broker, and one worker at a time on it.
 pub(crate) struct Platform {
@@ -113,7 +113,7 @@ impl Platform {
     pub(crate) fn kill_worker(&mut self) {
         let apart = self.apart.take().unwrap();
         // Use a separate thread, since a runtime must not block inside another.
-        std::thread::spawn(move || apart.shutdown_timeout(PATIENCE)).join().unwrap();
+        std::thread::spawn(move || apart.shutdown_timeout(TIMEOUT)).join().unwrap();
         self.worker = None;
     }
 
@@ -244,7 +244,7 @@ impl Platform {
             }
             records
         };
-        let records = tokio::time::timeout(PATIENCE, read).await.unwrap();
+        let records = tokio::time::timeout(TIMEOUT, read).await.unwrap();
         consumer.close().await;
         records
     }
@@ -255,7 +255,7 @@ pub(crate) async fn eventually<T, F>(what: &str, mut attempt: impl FnMut() -> F)
 where
     F: Future<Output = Result<T, String>>,
 {
-    let deadline = tokio::time::Instant::now() + PATIENCE;
+    let deadline = tokio::time::Instant::now() + TIMEOUT;
     loop {
         match attempt().await {
             Ok(value) => return value,

@@ -8,7 +8,7 @@ use broker_testing::TestBroker;
 use connect::herder::PutMode;
 use connect::{Idle, Worker, WorkerConfig};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs `Offsets.java`, and returns the positions that it prints.
 fn kafka(file: &Path, arguments: &[&str]) -> Vec<String> {
@@ -52,7 +52,7 @@ async fn offset_file_interoperates_with_kafka() {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    tokio::time::timeout(PATIENCE, read_to_end).await.unwrap();
+    tokio::time::timeout(TIMEOUT, read_to_end).await.unwrap();
     worker.shutdown().await;
 
     let client = client::Client::new(client::ClientConfig::new(&broker.bootstrap()));

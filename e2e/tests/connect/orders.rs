@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use anyhow::{Context, Result, ensure};
 use e2e::kubectl::repository;
-use e2e::orders::{AUDIT_SINK, CONSUME, Databases, FOLDER, VERSIONS_PATH, command_in_manual};
+use e2e::orders::{AUDIT_SINK, CONSUME, DIR, Databases, VERSIONS_PATH, command_in_manual};
 use e2e::platform::{DEADLINE, Part, Platform, get};
 use e2e::postgres::Postgres;
 use e2e::vltava::{self, Server, free_ports};
@@ -23,9 +23,9 @@ struct Example {
 impl Example {
     fn set_up() -> Result<Self> {
         let (server, root) = (Postgres::start()?, TempDir::new()?);
-        let (folder, address) = (root.path().join(FOLDER), server.address());
+        let (folder, address) = (root.path().join(DIR), server.address());
         fs::create_dir_all(&folder)?;
-        for entry in fs::read_dir(repository(FOLDER))? {
+        for entry in fs::read_dir(repository(DIR))? {
             let entry = entry?;
             let text = fs::read_to_string(entry.path())?.replace("localhost:5432", &address);
             fs::write(folder.join(entry.file_name()), text)?;
@@ -35,12 +35,12 @@ impl Example {
 
     fn add_audit_file(&self) -> Result<()> {
         let text = AUDIT_SINK.replace("localhost:5432", &self.databases.address());
-        Ok(fs::write(self.root.path().join(FOLDER).join("audit.yaml"), text)?)
+        Ok(fs::write(self.root.path().join(DIR).join("audit.yaml"), text)?)
     }
 
     /// Converts a Connector manifest to a REST request body.
     fn connector(&self, file: &str, registry: SocketAddr) -> Result<Value> {
-        let text = fs::read_to_string(self.root.path().join(FOLDER).join(file))?;
+        let text = fs::read_to_string(self.root.path().join(DIR).join(file))?;
         let object: Value = serde_saphyr::from_str(&text)?;
         let mut config = object["spec"]["config"].clone();
         config["connector.class"] = object["spec"]["class"].clone();

@@ -20,7 +20,7 @@ fn windows_and_joins_are_exact_after_a_worker_is_killed() -> Result<()> {
 
 fn run(namespace: &Namespace, example: &Example) -> Result<()> {
     let folder = repository("examples").join(example.name);
-    namespace.apply_folder(&folder)?;
+    namespace.apply_dir(&folder)?;
     namespace.wait_until_ready()?;
     let events = std::fs::read_to_string(folder.join(INPUT))?;
     let lines: Vec<&str> = events.split_inclusive('\n').collect();

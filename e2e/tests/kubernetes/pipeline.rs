@@ -18,7 +18,7 @@ fn the_word_count_example_counts_a_book_and_a_second_apply_restarts_nothing() ->
     operator::installed()?;
     Namespace::run("pipeline", |namespace| {
         let example = repository("examples/wordcount");
-        namespace.apply_folder(&example)?;
+        namespace.apply_dir(&example)?;
         namespace.wait_until_ready()?;
         runs_our_image(namespace)?;
 
@@ -32,7 +32,7 @@ fn the_word_count_example_counts_a_book_and_a_second_apply_restarts_nothing() ->
         })?;
 
         let before = state(namespace)?;
-        let output = namespace.apply_folder(&example)?;
+        let output = namespace.apply_dir(&example)?;
         for line in output.lines() {
             ensure!(line.ends_with(" unchanged"), "the second apply changed something: {line}");
         }

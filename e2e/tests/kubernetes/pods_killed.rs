@@ -36,7 +36,7 @@ type Judge = fn(&Counts, &Counts, &Counts) -> Option<String>;
 fn pods_go(name: &str, how: &[&str], judge: Judge) -> Result<()> {
     operator::installed()?;
     Namespace::run(name, |namespace| {
-        namespace.apply_folder(&repository("examples/wordcount"))?;
+        namespace.apply_dir(&repository("examples/wordcount"))?;
         namespace.wait_until_ready()?;
         let (mut whole, mut again) = (String::new(), Counts::new());
         for (seed, component) in ["broker", "connect", "streams"].into_iter().enumerate() {

@@ -55,7 +55,7 @@ pub(crate) async fn apply(
 
 /// Repairs the non-template fields of StatefulSets, which are otherwise applied only on restart:
 /// the owner (removed by `--cascade=orphan`), the explicit-image marker and the update strategy.
-pub(crate) async fn mend_sets(ctx: &Context, wanted: &Wanted, live: &Live) {
+pub(crate) async fn repair_sets(ctx: &Context, wanted: &Wanted, live: &Live) {
     for set in &live.sets {
         if api::is_deleted(set) {
             continue;

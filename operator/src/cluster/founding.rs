@@ -91,7 +91,7 @@ pub(super) fn beside_no_old_volume(step: Step, wanted: &Wanted, live: &Live) -> 
 
 /// Lets a single broker bootstrap again, discarding all data at the user's request. Makes it the
 /// sole voter before deleting its volume, or it would wait indefinitely for former voters.
-pub(super) async fn permit_anew(
+pub(super) async fn permit_again(
     ctx: &Context,
     wanted: &Wanted,
     live: &Live,
@@ -101,7 +101,8 @@ pub(super) async fn permit_anew(
         // The broker predates identities and has no other voters.
         return Ok(());
     };
-    let alone = Identity { noted: wanted.noted.clone(), ..identity.clone() }.founded_anew_by(id);
+    let alone =
+        Identity { noted: wanted.noted.clone(), ..identity.clone() }.bootstrapped_again_by(id);
     let wanted = Wanted { known: Known::Written(alone.clone()), ..wanted.clone() };
     if let Some(set) = build::set(&wanted, id) {
         api::apply(&ctx.client, crds::cluster::resource::Cluster::MANAGER, &set).await?;

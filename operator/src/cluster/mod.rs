@@ -108,7 +108,7 @@ async fn reconcile_brokers(
     }
     // Do this first, since new brokers wait for it.
     apply::copy_zones(ctx, &live).await;
-    apply::mend_sets(ctx, &wanted, &live).await;
+    apply::repair_sets(ctx, &wanted, &live).await;
     let identity = apply::write_identity(ctx, &wanted, &live).await?;
     live.identity = identity.or(live.identity);
     let identity = run_time::write(ctx, &live, &wanted.run_time).await?;
@@ -166,7 +166,7 @@ async fn run_brokers(
     let (change, has_advanced) = security::advance(ctx, (wanted, live), certificates).await?;
     let pass = if has_advanced {
         let scaling = live.status.scaling.clone().unwrap_or_default();
-        Pass { scaling, verdict: change.clone(), go_on: true, note: None }
+        Pass { scaling, verdict: change.clone(), proceed: true, note: None }
     } else {
         step(object, ctx, wanted, live, &brokers).await?
     };
@@ -188,7 +188,7 @@ async fn run_brokers(
     };
     let again = match &verdict {
         Verdict::Ready(..) if !certificates.is_busy => RESYNC,
-        _ if pass.go_on => SOON,
+        _ if pass.proceed => SOON,
         _ => POLL,
     };
     Ok(Outcome::Found { verdict, status, again: Some(again) })
@@ -239,7 +239,7 @@ struct Pass {
     /// An additional message for the ready status.
     note: Option<String>,
     /// Whether to requeue immediately.
-    go_on: bool,
+    proceed: bool,
 }
 
 /// Executes the next step of a rolling update or scaling operation.
@@ -268,7 +268,7 @@ async fn step(
             Step::Do(_, said) if is_first => {
                 // The other responses could not be checked against the recorded state.
                 let scaling = situation.scaling;
-                return Ok(Pass { scaling, verdict: Some(said), go_on: true, note: None });
+                return Ok(Pass { scaling, verdict: Some(said), proceed: true, note: None });
             }
             Step::Do(action, said) => (action, said),
             Step::Wait(verdict) => {
@@ -290,10 +290,10 @@ async fn step(
         if result.is_ok() {
             perform::announce(object, ctx, &action, &said).await;
         }
-        let go_on = matches!(action, Action::Intend(_));
+        let proceed = matches!(action, Action::Intend(_));
         let (scaling, verdict) =
             plan::outcome(&situation, &action, said, &result, Timestamp::now());
-        return Ok(Pass { scaling, verdict: Some(verdict), go_on, note: None });
+        return Ok(Pass { scaling, verdict: Some(verdict), proceed, note: None });
     }
     let verdict = Some(plan::too_many_questions());
     Ok(Pass { scaling: situation.scaling, verdict, ..Pass::default() })

@@ -81,7 +81,7 @@ pub(crate) async fn perform(
         }
         Action::Empty { id, claim_uid, anew } => {
             if *anew {
-                founding::permit_anew(ctx, wanted, live, *id).await?;
+                founding::permit_again(ctx, wanted, live, *id).await?;
             }
             return empty(ctx, wanted, live, *id, claim_uid).await;
         }

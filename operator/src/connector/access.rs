@@ -10,7 +10,7 @@ use crate::user::worker::{self, Found, Kind};
 use crate::verdict::Verdict;
 
 /// Suffix of Kafka's authorization error names.
-const REFUSED: &str = "_AUTHORIZATION_FAILED";
+const REJECTED: &str = "_AUTHORIZATION_FAILED";
 
 /// Returns a verdict if the configuration cannot be sent yet.
 pub(super) fn waits(object: &Connector, found: &Found) -> Option<Verdict> {
@@ -25,9 +25,9 @@ pub(super) fn waits(object: &Connector, found: &Found) -> Option<Verdict> {
 
 /// Returns whether the connector or a task failed with an authorization error, which may be
 /// resolved by now.
-pub(super) fn was_refused(live: &Live) -> bool {
+pub(super) fn was_rejected(live: &Live) -> bool {
     live.info.as_ref().is_some_and(|info| {
         let traces = info.tasks.iter().map(|task| &task.trace).chain([&info.connector.trace]);
-        traces.flatten().any(|trace| trace.contains(REFUSED))
+        traces.flatten().any(|trace| trace.contains(REJECTED))
     })
 }

@@ -37,7 +37,7 @@ pub(super) async fn operate(
     let tasks = live.info.as_ref().and_then(|info| i32::try_from(info.tasks.len()).ok());
     details.task_count = tasks.or(details.task_count).or(Some(0));
     let next = request::next(&stored.annotations, &mut details, situation);
-    let may_restart = wants_auto_restart(&stored) || access::was_refused(live);
+    let may_restart = wants_auto_restart(&stored) || access::was_rejected(live);
     let has_failed = is_as_specified && may_restart && has_failed(wanted, live);
     let restarts = auto_restart::is_due(&mut details.auto_restart, has_failed, Timestamp::now());
     if next.is_some() || restarts {

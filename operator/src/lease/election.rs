@@ -56,7 +56,7 @@ impl Election {
 
     /// Restarts the expiry timer after an API failure, since the holder may have been unable to
     /// renew too.
-    pub(super) fn nobody_answered(&mut self) {
+    pub(super) fn none_responded(&mut self) {
         self.seen = None;
     }
 
@@ -127,7 +127,7 @@ mod tests {
         let (mut election, begun) = (Election::new("me"), Instant::now());
         let lease = lease("2026-01-01T11:59:00Z");
         assert!(!is_taken(&mut election, &lease, begun));
-        election.nobody_answered();
+        election.none_responded();
         assert!(!is_taken(&mut election, &lease, begun + LASTS * 4));
         assert!(is_taken(&mut election, &lease, begun + LASTS * 6));
     }

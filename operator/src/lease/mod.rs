@@ -96,7 +96,7 @@ impl Candidate {
                 () = tokio::time::sleep(PERIOD) => {}
             }
             if let Err(error) = self.look().await {
-                self.election.nobody_answered();
+                self.election.none_responded();
                 tracing::warn!(%error, "failed to use the lease {LEASE_NAME}");
             }
             leads.send_if_modified(|before| std::mem::replace(before, self.leads) != self.leads);

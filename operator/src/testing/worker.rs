@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use crate::connect_rest::ConnectRest;
 
 /// Value of `file` that makes the worker reject a configuration.
-pub(crate) const REFUSED: &str = "refused";
+pub(crate) const REJECTED: &str = "refused";
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FakeWorker {
@@ -120,7 +120,7 @@ async fn answer(
             worker.put(sent["name"].as_str().unwrap(), sent["config"].clone());
             (StatusCode::CREATED, axum::Json(sent)).into_response()
         }
-        ("PUT", ["connectors", _, "config"]) if sent()["file"] == REFUSED => {
+        ("PUT", ["connectors", _, "config"]) if sent()["file"] == REJECTED => {
             (StatusCode::BAD_REQUEST, axum::Json(json!({"message": "no such file"})))
                 .into_response()
         }

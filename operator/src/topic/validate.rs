@@ -48,14 +48,18 @@ pub(crate) fn validate<'a>(object: &Topic, found: &'a Found) -> Result<&'a Clust
     }
     let name = &spec.cluster_ref.name;
     let cluster = cluster_there(object, found.cluster.as_ref(), name)?;
-    if goes_on(object, cluster) { Ok(cluster) } else { cluster_ready(object, Some(cluster), name) }
+    if continues(object, cluster) {
+        Ok(cluster)
+    } else {
+        cluster_ready(object, Some(cluster), name)
+    }
 }
 
 /// Returns whether to create or alter a topic before its cluster is ready. One serving broker
 /// suffices, and the cluster may depend on the change: a topic's replicas can block a broker's
 /// removal, and `min.insync.replicas` its restart. Up-to-date topics wait, to avoid loading
 /// restarting brokers.
-fn goes_on(object: &Topic, cluster: &ClusterFound) -> bool {
+fn continues(object: &Topic, cluster: &ClusterFound) -> bool {
     let status = object.status.as_ref();
     let conditions = status.map(|status| status.conditions.as_slice()).unwrap_or_default();
     let is_known = status.is_some_and(|status| status.topic_id.is_some());

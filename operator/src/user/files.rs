@@ -17,7 +17,7 @@ use crate::pki::authority::{CERTIFICATE_KEY, PRIVATE_KEY, TRUSTED_KEY};
 use crate::properties;
 
 /// Mount path of the Secret, as referenced by the generated files.
-pub(super) const FOLDER: &str = "/etc/vltava-user";
+pub(super) const DIR: &str = "/etc/vltava-user";
 /// The `--command-config` of managed workers. Workers reload the files it refers to on change.
 pub(super) const WORKER_FILE: &str = "worker.properties";
 /// Variant whose REST API also accepts plaintext. A separate file makes workers restart to switch
@@ -149,7 +149,7 @@ fn for_java(all: &Properties) -> String {
 }
 
 fn path(key: &str) -> String {
-    format!("{FOLDER}/{key}")
+    format!("{DIR}/{key}")
 }
 
 fn pairs(all: &[(&str, &str)]) -> Properties {

@@ -26,11 +26,11 @@ pub(crate) async fn correct(
             None => Err(refusal),
         },
         (false, true) => Ok(()),
-        (false, false) => make_anew(ctx, there, refusal).await,
+        (false, false) => recreate(ctx, there, refusal).await,
     }
 }
 
-async fn make_anew(
+async fn recreate(
     ctx: &Context,
     there: &PersistentVolumeClaim,
     refusal: ApiFailure,

@@ -11,7 +11,7 @@ use crate::codec::{RegistryCodec, Subject};
 use crate::writing::Writing;
 
 /// One attempt per instance. The worker reports the failure and retries.
-const PATIENCE: Patience = Patience {
+const TIMEOUT: Patience = Patience {
     connect_timeout: Duration::from_secs(5),
     read_timeout: Duration::from_secs(25),
     retries: 0,
@@ -84,7 +84,7 @@ impl SchemaRegistry {
         subject: Option<Subject>,
     ) -> Result<Format, RegistryError> {
         let (endpoints, schema_type) = (self.endpoints.clone(), language.format().schema_type());
-        let client = RegistryClient::new(endpoints, TrustStore::default(), PATIENCE, schema_type)?;
+        let client = RegistryClient::new(endpoints, TrustStore::default(), TIMEOUT, schema_type)?;
         Ok(Format::new(RegistryCodec::new(language, client, subject, self.cache_size)))
     }
 }

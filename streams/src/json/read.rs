@@ -90,7 +90,7 @@ impl Reader<'_> {
     }
 
     /// Returns whether another element follows before `end`.
-    fn goes_on(&mut self, end: u8) -> Option<bool> {
+    fn continues(&mut self, end: u8) -> Option<bool> {
         let next = self.next()?;
         self.at += 1;
         (next == b',' || next == end).then_some(next == b',')
@@ -104,7 +104,7 @@ impl Reader<'_> {
         }
         loop {
             elements.push(self.value()?);
-            if !self.goes_on(b']')? {
+            if !self.continues(b']')? {
                 return Some(Value::list(elements));
             }
         }
@@ -126,7 +126,7 @@ impl Reader<'_> {
             }
             self.at += 1;
             map.insert(key, self.value()?);
-            if !self.goes_on(b'}')? {
+            if !self.continues(b'}')? {
                 return Some(Value::Map(Arc::new(map)));
             }
         }

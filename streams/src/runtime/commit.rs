@@ -43,7 +43,7 @@ impl StreamThread {
             match step {
                 Step::FlushResults => {
                     workshop.wait(session.sender.flush())??;
-                    self.handle_refused(session)?;
+                    self.handle_rejected(session)?;
                     if !session.consumer.is_member() {
                         tracing::warn!(
                             "the group may have reassigned this worker's partitions: nothing is committed"

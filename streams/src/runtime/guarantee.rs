@@ -149,7 +149,7 @@ impl StreamThread {
         let (app, guarantee) = (&self.workshop.application_id, Guarantee::ExactlyOnceV2);
         tracing::info!(%app, %guarantee, reason, "the worker changes to transactions");
         self.workshop.wait(session.sender.flush())??;
-        self.handle_refused(session)?;
+        self.handle_rejected(session)?;
         self.commit(session)
     }
 

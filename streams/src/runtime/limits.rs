@@ -7,11 +7,11 @@ const MAX_MESSAGE_BYTES: &str = "max.message.bytes";
 const MAX_TIMESTAMP_DIFFERENCES: [&str; 2] =
     ["message.timestamp.after.max.ms", "message.timestamp.before.max.ms"];
 /// Allowance in an internal topic's batch for headers, which hold commit positions.
-const ROOM_FOR_HEADERS: usize = 1024 * 1024;
+const SPACE_FOR_HEADERS: usize = 1024 * 1024;
 
 /// Returns the internal topic config that allows records of `max_record_bytes`.
 pub(super) fn internal(max_record_bytes: usize) -> (&'static str, String) {
-    (MAX_MESSAGE_BYTES, (max_record_bytes + ROOM_FOR_HEADERS).to_string())
+    (MAX_MESSAGE_BYTES, (max_record_bytes + SPACE_FOR_HEADERS).to_string())
 }
 
 /// Raises the size and timestamp limits of internal topics, which must accept anything that an

@@ -128,9 +128,9 @@ impl StreamThread {
             check_stopped(task)?;
             // Commit a skipped record immediately, so that the next rejection does not roll it
             // back.
-            let was_refused = sender.has_refused(&input);
+            let was_rejected = sender.has_rejected(&input);
             results.add(&mut out, input);
-            if was_refused || due.is_some_and(|due| Instant::now() >= due) {
+            if was_rejected || due.is_some_and(|due| Instant::now() >= due) {
                 return Ok(Pause::Commit);
             }
             if results.is_full() {
@@ -193,12 +193,12 @@ impl StreamThread {
             self.workshop.wait(session.sender.send(results))??;
         }
         self.write_dead_letters(session, failures)?;
-        self.handle_refused(session)
+        self.handle_rejected(session)
     }
 
     /// Handles inputs whose results were rejected since the last call.
-    pub(super) fn handle_refused(&self, session: &mut Session) -> Result<(), SessionError> {
-        let refused = session.sender.take_refused();
+    pub(super) fn handle_rejected(&self, session: &mut Session) -> Result<(), SessionError> {
+        let refused = session.sender.take_rejected();
         self.handle(session, self.workshop.topology.error_handlers().production, refused)
     }
 

@@ -331,7 +331,7 @@ impl StreamThread {
             session.sender = self.new_sender(&session.plan, session.consumer.lease())?;
             return Ok(());
         }
-        drop(session.sender.take_refused());
+        drop(session.sender.take_rejected());
         flushed
     }
 

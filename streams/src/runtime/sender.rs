@@ -46,7 +46,7 @@ impl Sender {
     }
 
     /// Returns whether output of `input` caused a transaction to abort.
-    pub(super) fn has_refused(&self, input: &Input) -> bool {
+    pub(super) fn has_rejected(&self, input: &Input) -> bool {
         self.transactions().is_some_and(|transactions| transactions.refusals.concern(input))
     }
 
@@ -79,7 +79,7 @@ impl Sender {
     }
 
     /// Returns the inputs whose results were skipped since the last call.
-    pub(super) fn take_refused(&mut self) -> Vec<Failure> {
+    pub(super) fn take_rejected(&mut self) -> Vec<Failure> {
         std::mem::take(&mut self.refused)
     }
 

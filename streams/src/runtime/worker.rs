@@ -28,7 +28,7 @@ const STACK_BYTES: usize = 16 * 1024 * 1024;
 const PROCESS_FILE: &str = "process-id";
 const MEMBER_FILE: &str = "member-id";
 /// Databases use a separate directory so that it can be moved aside.
-const STATE_FOLDER: &str = "state";
+const STATE_DIR: &str = "state";
 
 /// Starts workers.
 #[derive(Debug)]
@@ -197,7 +197,7 @@ async fn open_state(state_dir: &Path) -> Result<(FjallStores, String), StartErro
     let opened = tokio::task::spawn_blocking(move || {
         std::fs::create_dir_all(&path).map_err(OpenError::Directory)?;
         let id = process_id(&path).map_err(OpenError::Directory)?;
-        let engine = FjallStores::open(&path.join(STATE_FOLDER)).map_err(OpenError::Store)?;
+        let engine = FjallStores::open(&path.join(STATE_DIR)).map_err(OpenError::Store)?;
         Ok((engine, id))
     });
     let opened = opened

@@ -63,7 +63,7 @@ fn open_or_begin(path: &Path) -> Result<Database, StoreError> {
     match open(path) {
         Ok(database) => Ok(database),
         Err(error @ (fjall::Error::Locked | fjall::Error::Io(_))) => Err(error.into()),
-        Err(error) if is_out_of_room(&error) => Err(error.into()),
+        Err(error) if is_out_of_space(&error) => Err(error.into()),
         Err(error) => {
             tracing::error!(%error, path = %path.display(),
                 "the local state cannot be read; it is put aside and rebuilt from the changelogs");
@@ -87,7 +87,7 @@ fn open(path: &Path) -> fjall::Result<Database> {
 }
 
 /// Returns whether the error is a lack of space rather than corruption.
-fn is_out_of_room(error: &fjall::Error) -> bool {
+fn is_out_of_space(error: &fjall::Error) -> bool {
     let causes = std::iter::successors(error.source(), |error| (*error).source());
     causes.filter_map(|cause| cause.downcast_ref::<std::io::Error>()).any(|error| {
         matches!(

@@ -34,7 +34,7 @@ async fn rejected_merged_update_fails_its_last_record() {
     for guarantee in GUARANTEES {
         let cluster = Cluster::start().await;
         cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
-        refuse_old_counts(&cluster).await;
+        reject_old_counts(&cluster).await;
         let line = |text: &'static str| ProducerRecord::new("lines", text);
         cluster.produce(vec![line("a b"), old("old"), line("b c")]).await;
         let settings = |t: Topology| t.with_guarantee(guarantee).with_cache_max_bytes(1 << 20);
@@ -54,7 +54,7 @@ async fn rejected_merged_update_fails_its_last_record() {
 async fn transactions_recover_from_rejected_updates_of_alternating_keys() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
-    refuse_old_counts(&cluster).await;
+    reject_old_counts(&cluster).await;
     let mut lines: Vec<_> = (0..40).map(|i| old(["a", "b"][i % 2])).collect();
     lines.push(ProducerRecord::new("lines", "new"));
     cluster.produce(lines).await;
@@ -105,7 +105,7 @@ async fn updates_that_state_depends_on_are_merged_only_in_transactions() {
     }
 }
 
-async fn refuse_old_counts(cluster: &Cluster) {
+async fn reject_old_counts(cluster: &Cluster) {
     let limit = ("message.timestamp.before.max.ms".to_owned(), ConfigOp::Set("3600000".into()));
     cluster.admin.alter_topic_configs("word-counts", vec![limit]).await.unwrap();
 }

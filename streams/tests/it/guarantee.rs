@@ -12,15 +12,15 @@ use streams::Guarantee::{AtLeastOnce, ExactlyOnceV2};
 use streams::WorkerState;
 use tokio::time::timeout;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(20);
 
 async fn turn_transactions_off(cluster: &Cluster) {
     const SAFE_DOWNGRADE: i8 = 2;
     let config = ConnectionConfig {
         client_id: "test".to_owned(),
-        connect_timeout: PATIENCE,
-        request_timeout: PATIENCE,
+        connect_timeout: TIMEOUT,
+        request_timeout: TIMEOUT,
         max_response_bytes: 1 << 20,
     };
     let update = FeatureUpdateKey {
@@ -50,7 +50,7 @@ async fn join_as_first_release(cluster: &Cluster) -> Consumer {
             old.poll(POLL).await.unwrap();
         }
     };
-    timeout(PATIENCE, join).await.unwrap();
+    timeout(TIMEOUT, join).await.unwrap();
     old
 }
 
@@ -65,7 +65,7 @@ async fn uses_transactions_only_if_brokers_support_them() {
         cluster.produce_lines(&["a b a"]).await;
         let dir = tempfile::tempdir().unwrap();
         let worker = cluster.worker_with_interval("app", &word_count(), dir.path(), NEVER_MS).await;
-        timeout(PATIENCE, worker.caught_up()).await.unwrap().unwrap();
+        timeout(TIMEOUT, worker.caught_up()).await.unwrap().unwrap();
         assert_eq!(cluster.latest("word-counts").await, (words(&["a b a"]), 3));
         assert_eq!((worker.guarantee(), worker.status().restarts), (guarantee, 0));
         worker.shutdown().await;
@@ -86,14 +86,14 @@ async fn defers_transactions_until_last_first_release_worker_leaves() {
             old.poll(POLL).await.unwrap();
         }
     };
-    timeout(PATIENCE, stay).await.unwrap();
+    timeout(TIMEOUT, stay).await.unwrap();
     assert_eq!(worker.guarantee(), AtLeastOnce);
 
     old.close().await;
     wait_for(&worker, |s| worker.guarantee() == ExactlyOnceV2 && s.state == WorkerState::Running)
         .await;
     cluster.produce_lines(&["a"]).await;
-    timeout(PATIENCE, worker.caught_up()).await.unwrap().unwrap();
+    timeout(TIMEOUT, worker.caught_up()).await.unwrap().unwrap();
     assert_eq!(cluster.latest("word-counts").await, (words(&["a b a a"]), 4));
     assert_eq!(worker.status().restarts, 0);
 
@@ -116,7 +116,7 @@ async fn runs_without_coordinator_or_producer_id() {
         cluster.produce_lines(&["a b a"]).await;
         let dir = tempfile::tempdir().unwrap();
         let worker = cluster.worker("app", &word_count(), dir.path()).await;
-        timeout(PATIENCE, worker.caught_up()).await.unwrap().unwrap();
+        timeout(TIMEOUT, worker.caught_up()).await.unwrap().unwrap();
         assert_eq!(cluster.latest("word-counts").await, (words(&["a b a"]), 3));
         assert_eq!((worker.guarantee(), worker.status().restarts), (AtLeastOnce, 0));
         worker.shutdown().await;
@@ -152,7 +152,7 @@ async fn survives_step_slower_than_initial_transaction_timeout() {
         .to("word-counts");
     let (topology, dir) = (Arc::new(builder.build().unwrap()), tempfile::tempdir().unwrap());
     let worker = cluster.worker("app", &topology, dir.path()).await;
-    timeout(PATIENCE * 2, worker.caught_up()).await.unwrap().unwrap();
+    timeout(TIMEOUT * 2, worker.caught_up()).await.unwrap().unwrap();
     assert_eq!(cluster.latest("word-counts").await, (words(&lines), lines.len()));
     assert_eq!(worker.guarantee(), ExactlyOnceV2);
     worker.shutdown().await;

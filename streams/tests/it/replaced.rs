@@ -5,7 +5,7 @@ use crate::support::{Cluster, wait_for, word_count, words};
 use std::time::Duration;
 use streams::WorkerState;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_worker_whose_name_is_taken_joins_under_another_one() {
@@ -19,11 +19,11 @@ async fn a_worker_whose_name_is_taken_joins_under_another_one() {
     let new = cluster.worker("app", &word_count(), copy.path()).await;
 
     let replaced = wait_for(&old, |status| status.restarts == 1);
-    tokio::time::timeout(PATIENCE, replaced).await.unwrap();
+    tokio::time::timeout(TIMEOUT, replaced).await.unwrap();
     cluster.produce_lines(&["two"]).await;
     for worker in [&old, &new] {
         let running = wait_for(worker, |status| status.state == WorkerState::Running);
-        tokio::time::timeout(PATIENCE, running).await.unwrap();
+        tokio::time::timeout(TIMEOUT, running).await.unwrap();
     }
     new.caught_up().await.unwrap();
     old.caught_up().await.unwrap();
@@ -32,7 +32,7 @@ async fn a_worker_whose_name_is_taken_joins_under_another_one() {
     // When the copy stops, the original continues alone.
     new.shutdown().await;
     cluster.produce_lines(&["three"]).await;
-    tokio::time::timeout(PATIENCE, old.caught_up()).await.unwrap().unwrap();
+    tokio::time::timeout(TIMEOUT, old.caught_up()).await.unwrap().unwrap();
     let expected = words(&["one", "two", "two", "three"]);
     assert_eq!(cluster.latest("word-counts").await.0, expected);
     old.shutdown().await;
@@ -59,7 +59,7 @@ async fn fenced_worker_does_not_reclaim_its_name_after_failed_commit() {
     let replaced = wait_for(&old, |status| status.restarts == 1);
     tokio::select! {
         () = produce => {}
-        replaced = tokio::time::timeout(PATIENCE, replaced) => drop(replaced.unwrap()),
+        replaced = tokio::time::timeout(TIMEOUT, replaced) => drop(replaced.unwrap()),
     }
     new.caught_up().await.unwrap();
     old.caught_up().await.unwrap();

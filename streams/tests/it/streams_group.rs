@@ -16,7 +16,7 @@ use streams::{
     WorkerStatus,
 };
 
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 /// A session that is longer than any test.
 pub(crate) const ENDLESS_MS: &str = "3600000";
 
@@ -46,7 +46,7 @@ pub(crate) fn runs(tasks: usize) -> impl Fn(&WorkerStatus) -> bool {
 }
 
 pub(crate) async fn catch_up(worker: &WorkerHandle) {
-    let caught_up = tokio::time::timeout(PATIENCE, worker.caught_up()).await;
+    let caught_up = tokio::time::timeout(TIMEOUT, worker.caught_up()).await;
     caught_up.unwrap_or_else(|_| panic!("it stays behind: {:?}", worker.status())).unwrap();
 }
 
@@ -197,7 +197,7 @@ async fn only_the_tasks_that_move_stop_and_queries_follow_them() {
     assert!(kept.iter().all(|(id, count)| before[id] == *count), "{before:?} {kept:?}");
     for worker in [&first, &second] {
         let all = queries::answer::<String, i64>(worker, "counts", Query::range(..));
-        let all = tokio::time::timeout(PATIENCE, all).await.unwrap();
+        let all = tokio::time::timeout(TIMEOUT, all).await.unwrap();
         assert_eq!(all.rows.iter().map(|row| row.value).collect::<Vec<_>>(), [2; 20]);
     }
 

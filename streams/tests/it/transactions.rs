@@ -4,7 +4,7 @@ use crate::support::{Cluster, wait_for, word_count, words};
 use client::{ProducerConfig, ProducerRecord, TransactionConfig, TransactionalProducer};
 use std::time::Duration;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn skips_aborted_records_and_transaction_markers() {
@@ -30,17 +30,17 @@ async fn skips_aborted_records_and_transaction_markers() {
     // lower.
     for _ in 0..2 {
         let worker = cluster.worker("app", &word_count(), state.path()).await;
-        tokio::time::timeout(PATIENCE, worker.caught_up()).await.unwrap().unwrap();
+        tokio::time::timeout(TIMEOUT, worker.caught_up()).await.unwrap().unwrap();
         let read = wait_for(&worker, |status| {
             status.lag == 0 && status.tasks.iter().flat_map(|t| &t.inputs).all(|i| i.end >= 0)
         });
-        tokio::time::timeout(PATIENCE, read).await.unwrap();
+        tokio::time::timeout(TIMEOUT, read).await.unwrap();
         worker.shutdown().await;
     }
     assert_eq!(cluster.latest("word-counts").await.0, words(&["one two"]));
     write("two", false).await;
     let worker = cluster.worker("app", &word_count(), state.path()).await;
-    tokio::time::timeout(PATIENCE, worker.caught_up()).await.unwrap().unwrap();
+    tokio::time::timeout(TIMEOUT, worker.caught_up()).await.unwrap().unwrap();
     assert_eq!(cluster.latest("word-counts").await.0, words(&["one two"]));
     worker.shutdown().await;
     drop(producer);

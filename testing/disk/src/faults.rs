@@ -17,13 +17,13 @@ impl SimDisk {
     }
 
     /// After this many syncs of folders the next one finds no descriptor left (EMFILE).
-    pub fn fail_folder_sync_after(&self, count: u32) {
-        self.state.lock().folder_sync_fails_after = Some(count);
+    pub fn fail_dir_sync_after(&self, count: u32) {
+        self.state.lock().dir_sync_fails_after = Some(count);
     }
 
-    /// Takes back [`SimDisk::fail_folder_sync_after`]: folders can be synced again.
-    pub fn cancel_folder_sync_failure(&self) {
-        self.state.lock().folder_sync_fails_after = None;
+    /// Takes back [`SimDisk::fail_dir_sync_after`]: folders can be synced again.
+    pub fn cancel_dir_sync_failure(&self) {
+        self.state.lock().dir_sync_fails_after = None;
     }
 
     /// From now on what is in this folder cannot be read (EIO), whatever process tries, or all can
@@ -33,7 +33,7 @@ impl SimDisk {
     }
 
     /// Whether there is a folder that cannot be read.
-    pub fn refuses_reads(&self) -> bool {
+    pub fn rejects_reads(&self) -> bool {
         self.state.lock().unreadable.is_some()
     }
 
@@ -97,7 +97,7 @@ impl SimDisk {
         state.has_failed
             || state.capacity_bytes != usize::MAX
             || state.failing_syncs > 0
-            || state.folder_sync_fails_after.is_some()
+            || state.dir_sync_fails_after.is_some()
             || state.unreadable.is_some()
             || state.writes_fail
     }
@@ -108,7 +108,7 @@ impl SimDisk {
     }
 
     /// Syncs do what they should again.
-    pub fn mend_sync(&self) {
+    pub fn repair_sync(&self) {
         self.state.lock().sync_works = true;
     }
 }

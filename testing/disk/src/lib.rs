@@ -172,7 +172,7 @@ impl Disk for SimDisk {
 
     fn sync_dir(&self, dir: &Path) -> Result<(), DiskError> {
         let mut state = call(&self.state, "sync directory", dir)?;
-        if state.fails_folder_sync() {
+        if state.fails_dir_sync() {
             // The system opens a folder to sync it.
             return Err(DiskError::new("open", dir, io::Error::from_raw_os_error(24)));
         }

@@ -44,7 +44,7 @@ pub(super) struct State {
     pub(super) sync_works: bool,
     pub(super) failing_syncs: u32,
     /// How many syncs of folders work before one fails.
-    pub(super) folder_sync_fails_after: Option<u32>,
+    pub(super) dir_sync_fails_after: Option<u32>,
     /// Files in this folder cannot be read.
     pub(super) unreadable: Option<PathBuf>,
     pub(super) has_failed: bool,
@@ -67,7 +67,7 @@ impl State {
             capacity_bytes: usize::MAX,
             sync_works: true,
             failing_syncs: 0,
-            folder_sync_fails_after: None,
+            dir_sync_fails_after: None,
             unreadable: None,
             has_failed: false,
             writes_fail: false,
@@ -82,7 +82,7 @@ impl State {
     pub(super) fn start_over(&mut self) {
         self.boot += 1;
         self.failing_syncs = 0;
-        self.folder_sync_fails_after = None;
+        self.dir_sync_fails_after = None;
         self.has_failed = false;
         self.writes_fail = false;
         self.calls = 0;
@@ -97,9 +97,9 @@ impl State {
         fails
     }
 
-    pub(super) fn fails_folder_sync(&mut self) -> bool {
-        let left = self.folder_sync_fails_after.take();
-        self.folder_sync_fails_after = left.and_then(|left| left.checked_sub(1));
+    pub(super) fn fails_dir_sync(&mut self) -> bool {
+        let left = self.dir_sync_fails_after.take();
+        self.dir_sync_fails_after = left.and_then(|left| left.checked_sub(1));
         let fails = left == Some(0);
         self.has_failed |= fails;
         fails

@@ -11,7 +11,7 @@ fn write(disk: &SimDisk, path: &str, text: &str, sync: bool) {
 }
 
 /// A disk with a folder that no crash takes.
-fn with_folder(seed: u64) -> SimDisk {
+fn with_dir(seed: u64) -> SimDisk {
     let disk = SimDisk::new(seed);
     disk.make_durable(Path::new("/d")).expect("dir");
     disk
@@ -26,7 +26,7 @@ fn content(disk: &SimDisk, path: &str) -> Option<String> {
 fn what_is_synced_survives_and_the_rest_may_not() {
     let mut lost = 0;
     for seed in 0..50 {
-        let disk = with_folder(seed);
+        let disk = with_dir(seed);
         write(&disk, "/d/synced", "yes", true);
         disk.sync_dir(Path::new("/d")).expect("sync");
         write(&disk, "/d/unsynced", "maybe", false);
@@ -42,7 +42,7 @@ fn what_is_synced_survives_and_the_rest_may_not() {
 fn a_synced_folder_may_be_lost_with_the_folder_that_it_is_in() {
     let mut lost = 0;
     for seed in 0..50 {
-        let disk = with_folder(seed);
+        let disk = with_dir(seed);
         disk.create_dir(Path::new("/d/new")).expect("dir");
         write(&disk, "/d/new/file", "yes", true);
         disk.sync_dir(Path::new("/d/new")).expect("sync");
@@ -58,7 +58,7 @@ fn a_synced_folder_may_be_lost_with_the_folder_that_it_is_in() {
 fn a_file_written_atomically_is_old_or_new() {
     let mut seen = std::collections::BTreeSet::new();
     for seed in 0..50 {
-        let disk = with_folder(seed);
+        let disk = with_dir(seed);
         disk.write_file_atomically(Path::new("/d/f"), b"old").expect("write");
         write(&disk, "/d/f.tmp", "new", true);
         disk.rename(Path::new("/d/f.tmp"), Path::new("/d/f")).expect("rename");
@@ -70,7 +70,7 @@ fn a_file_written_atomically_is_old_or_new() {
 
 #[test]
 fn a_full_disk_and_a_failed_sync_are_errors_of_their_kinds() {
-    let disk = with_folder(1);
+    let disk = with_dir(1);
     disk.set_capacity_bytes(4);
     let file = disk.open(Path::new("/d/f"), OpenMode::Create).expect("open");
     let error = file.write_at(&mut [IoSlice::new(b"12345")], 0).expect_err("full");
@@ -93,7 +93,7 @@ fn reserved(disk: &SimDisk, told: &Arc<Mutex<u32>>) -> Arc<storage::Reserve> {
 
 #[test]
 fn metadata_is_written_on_a_full_disk_as_far_as_the_reserve_goes() {
-    let disk = with_folder(1);
+    let disk = with_dir(1);
     let told = Arc::new(Mutex::new(0));
     let reserve = reserved(&disk, &told);
     let metadata = storage::ReservedDisk(Arc::clone(&reserve));
@@ -117,7 +117,7 @@ fn metadata_is_written_on_a_full_disk_as_far_as_the_reserve_goes() {
 
 #[test]
 fn handles_do_not_survive_a_crash() {
-    let disk = with_folder(1);
+    let disk = with_dir(1);
     let file = disk.open(Path::new("/d/f"), OpenMode::Create).expect("open");
     disk.crash();
     assert!(file.len().is_err());
@@ -125,7 +125,7 @@ fn handles_do_not_survive_a_crash() {
 
 #[test]
 fn an_error_of_a_sync_is_reported_once_and_the_write_is_lost() {
-    let disk = with_folder(1);
+    let disk = with_dir(1);
     write(&disk, "/d/f", "old", true);
     disk.sync_dir(Path::new("/d")).expect("sync");
     let file = disk.open(Path::new("/d/f"), OpenMode::Write).expect("open");
@@ -142,7 +142,7 @@ fn an_error_of_a_sync_is_reported_once_and_the_write_is_lost() {
 fn sectors_of_one_write_reach_the_disk_in_any_order() {
     let mut later_alone = 0;
     for seed in 0..100 {
-        let disk = with_folder(seed);
+        let disk = with_dir(seed);
         write(&disk, "/d/f", "", true);
         disk.sync_dir(Path::new("/d")).expect("sync");
         write(&disk, "/d/f", &"x".repeat(2_000), false);
@@ -155,7 +155,7 @@ fn sectors_of_one_write_reach_the_disk_in_any_order() {
 
 #[test]
 fn another_thread_works_between_two_calls() {
-    let disk = with_folder(1);
+    let disk = with_dir(1);
     let other = disk.clone();
     disk.before_rename(move || write(&other, "/d/f.tmp", "theirs", true));
     disk.write_file_atomically(Path::new("/d/f"), b"mine").expect("write");

@@ -63,7 +63,7 @@ pub fn run(seed: u64, steps: u32, planted: Option<Planted>) -> Result<Report, Vi
             // its name.
             let fails = random.u8(..10) == 0;
             if fails {
-                disk.fail_folder_sync_after(random.u32(..2));
+                disk.fail_dir_sync_after(random.u32(..2));
             }
             match log.compact_if_large(&image) {
                 Ok(compacted) => report.compactions += u32::from(compacted),
@@ -75,7 +75,7 @@ pub fn run(seed: u64, steps: u32, planted: Option<Planted>) -> Result<Report, Vi
                 }
                 Err(error) => return Err(wrong(error.to_string())),
             }
-            disk.cancel_folder_sync_failure();
+            disk.cancel_dir_sync_failure();
         } else {
             disk.crash();
             (log, image) = reopen(&disk, &answered).map_err(wrong)?;

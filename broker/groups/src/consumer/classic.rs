@@ -261,14 +261,14 @@ impl Edit<'_> {
         generation: i32,
     ) -> Result<(), ErrorCode> {
         let (id, member) = self.find_classic(member, generation)?;
-        let goes_on = match member.progress.state {
+        let continues = match member.progress.state {
             _ if member.progress.epoch < self.group.assignment_epoch => true,
             MemberState::Unrevoked => true,
             MemberState::Unreleased => !self.waits_for_others(&id),
             MemberState::Stable | MemberState::Unknown => false,
         };
         self.touch(&id);
-        if goes_on || self.needs_join() {
+        if continues || self.needs_join() {
             self.wait_for(&id, Timer::Join);
             return Err(ErrorCode::REBALANCE_IN_PROGRESS);
         }

@@ -98,7 +98,7 @@ impl Group {
         if !settings.allows_session(join.session_timeout_ms) {
             return Err(ErrorCode::INVALID_SESSION_TIMEOUT);
         }
-        if !self.has_room_for(&join.member_id, join.instance_id.as_ref(), settings) {
+        if !self.has_capacity_for(&join.member_id, join.instance_id.as_ref(), settings) {
             return Err(ErrorCode::GROUP_MAX_SIZE_REACHED);
         }
         if !self.supports(&join.protocol_type, &join.protocols) {
@@ -110,7 +110,7 @@ impl Group {
         self.check_member(&join.member_id, join.instance_id.as_ref())
     }
 
-    fn has_room_for(
+    fn has_capacity_for(
         &self,
         member_id: &str,
         instance_id: Option<&Str>,
@@ -118,8 +118,8 @@ impl Group {
     ) -> bool {
         let is_member = self.members.contains_key(member_id)
             || instance_id.is_some_and(|instance| self.static_members.contains_key(instance));
-        let pending_room = !member_id.is_empty() || self.pending.len() < MAX_PENDING_MEMBERS;
-        is_member || (self.members.len() < settings.max_size && pending_room)
+        let pending_space = !member_id.is_empty() || self.pending.len() < MAX_PENDING_MEMBERS;
+        is_member || (self.members.len() < settings.max_size && pending_space)
     }
 
     /// Returns whether these protocols are compatible with the current members.

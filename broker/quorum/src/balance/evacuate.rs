@@ -125,7 +125,7 @@ fn without(
         let holds = (&*partition.replicas, weight.bytes);
         let Some(home) = loads.best_beside(&others, position == 0, holds) else {
             loads.add(target, weight);
-            return Err(loads.no_room(&others).unwrap_or_else(|| {
+            return Err(loads.no_space(&others).unwrap_or_else(|| {
                 format!(
                     "it has {} replicas and {} brokers would be left; add brokers, or lower its replication factor",
                     target.len(),

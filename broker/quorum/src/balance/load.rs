@@ -191,7 +191,7 @@ impl Loads {
 
     /// Explains why no broker outside `others` has capacity, or returns `None` if there is no such
     /// broker.
-    pub(super) fn no_room(&self, others: &[i32]) -> Option<String> {
+    pub(super) fn no_space(&self, others: &[i32]) -> Option<String> {
         // Report a broker with unknown disk usage first, since it may have space.
         let free = self.brokers.keys().filter(|id| !others.contains(id));
         let id = free.min_by_key(|id| self.headrooms.contains_key(id))?;

@@ -87,7 +87,7 @@ fn resized(
     while replicas.len() < factor {
         let Some(home) = loads.best_beside(&replicas, replicas.is_empty(), holds) else {
             loads.add(&target, weight);
-            return Err(loads.no_room(&replicas).unwrap_or_else(|| {
+            return Err(loads.no_space(&replicas).unwrap_or_else(|| {
                 format!(
                     "{factor} replicas need {factor} brokers and there are {}; \
                      add brokers, or ask for fewer replicas",

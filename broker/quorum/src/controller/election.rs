@@ -137,10 +137,10 @@ impl Candidates<'_> {
         let present = || replicas.iter().copied().filter(|id| self.may_lead(*id));
         let with_log = || present().find(|id| !emptied.contains(id));
         let has_log = |id: &i32| !emptied.contains(id) && self.image.broker(*id).is_some();
-        let nobody_has_log = || !replicas.iter().any(has_log);
+        let no_node_has_log = || !replicas.iter().any(has_log);
         match self.election {
             Election::Online | Election::Preferred => None,
-            Election::Unclean if nobody_has_log() => present().next(),
+            Election::Unclean if no_node_has_log() => present().next(),
             Election::Unclean => with_log(),
             Election::Any => with_log().or_else(|| present().next()),
         }

@@ -10,7 +10,7 @@ use crate::image::{MetadataImage, PartitionImage, TopicImage};
 use crate::record::MetadataRecord;
 
 /// Maximum partitions changed per frame at the start of a controller term.
-const MAX_AT_ONCE: usize = 10_000;
+const MAX_CONCURRENT: usize = 10_000;
 
 /// Updates the ELR for config changes since `before`.
 pub(super) fn after_configs(controller: &Controller, before: &MetadataImage, draft: &mut Draft) {
@@ -61,7 +61,7 @@ fn who_left_before(
 pub(super) fn at_begin_of_term(controller: &Controller, draft: &mut Draft) -> bool {
     let mut records = reviewed(controller, &draft.image, |_| true);
     let is_done = records.is_empty();
-    records.truncate(MAX_AT_ONCE);
+    records.truncate(MAX_CONCURRENT);
     draft.add(records);
     is_done
 }

@@ -41,7 +41,7 @@ impl MetadataLog {
         let offset = image.offset();
         if self.poisoned
             || !self.buffer.is_empty()
-            || self.end < limit.saturating_add(keep_bytes).max(self.no_room_until)
+            || self.end < limit.saturating_add(keep_bytes).max(self.no_space_until)
             || offset <= self.snapshot.offset
         {
             return Ok(false);
@@ -55,7 +55,7 @@ impl MetadataLog {
         let kept_from = snapshot_at.saturating_sub(keep_bytes);
         let first_kept = self.marks.partition_point(|mark| mark.at < kept_from).min(behind);
         let bytes = snapshot::encode(image, id.epoch, voters)?;
-        if !self.write_if_room(&snapshot::name(offset), &bytes)? {
+        if !self.write_if_space(&snapshot::name(offset), &bytes)? {
             return Ok(false);
         }
         let old = std::mem::replace(&mut self.snapshot, id);
@@ -76,7 +76,7 @@ impl MetadataLog {
             return Ok(());
         }
         let kept = read_range(&*self.file, at, (self.end - at) as usize)?;
-        if !self.write_if_room(&log_name(base_offset), &kept)? {
+        if !self.write_if_space(&log_name(base_offset), &kept)? {
             return Ok(());
         }
         // The next start reads the new log, so nothing may be added to the old one any more.
@@ -95,15 +95,15 @@ impl MetadataLog {
 
     /// Writes a file atomically. On a full disk, changes nothing and defers the retry until the log
     /// grows.
-    fn write_if_room(&mut self, name: &str, content: &[u8]) -> Result<bool, LogError> {
+    fn write_if_space(&mut self, name: &str, content: &[u8]) -> Result<bool, LogError> {
         match self.disk.write_file_atomically(&self.dir.join(name), content) {
             Ok(()) => {
-                self.no_room_until = 0;
+                self.no_space_until = 0;
                 Ok(true)
             }
             Err(error) if error.is_transient() && !self.replaces_present(name) => {
                 tracing::warn!("the metadata log is not compacted yet: {error}");
-                self.no_room_until = self.end + self.end / GROWS_BY;
+                self.no_space_until = self.end + self.end / GROWS_BY;
                 self.disk.remove(&self.dir.join(format!("{name}.tmp")))?;
                 Ok(false)
             }

@@ -35,7 +35,7 @@ pub use recovery::{Opened, Recovery};
 use frame::Place;
 use frames::Recent;
 
-use crate::identity::JOIN_ANEW;
+use crate::identity::REJOIN;
 use crate::image::{ApplyError, MetadataImage};
 use crate::record::MetadataRecord;
 
@@ -77,7 +77,7 @@ pub struct MetadataLog {
     snapshot_bytes: u64,
     compact_from_bytes: u64,
     /// The log size at which to retry a compaction that hit a full disk.
-    no_room_until: u64,
+    no_space_until: u64,
     /// Set after a failed sync. The file's state is unknown, so all appends fail.
     poisoned: bool,
 }
@@ -89,7 +89,7 @@ pub enum LogError {
     Disk(#[from] DiskError),
     /// A frame before the tail is corrupt. Continuing would lose acknowledged changes.
     #[error(
-        "metadata log {} is damaged at byte {at} ({why}): {JOIN_ANEW}",
+        "metadata log {} is damaged at byte {at} ({why}): {REJOIN}",
         path.display()
     )]
     Corrupt {

@@ -97,7 +97,7 @@ pub(super) fn open(
         snapshot: snapshot_id,
         snapshot_bytes,
         compact_from_bytes,
-        no_room_until: 0,
+        no_space_until: 0,
         poisoned: false,
         dir: dir.to_owned(),
         disk,

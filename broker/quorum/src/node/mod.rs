@@ -114,7 +114,7 @@ pub struct QuorumNode {
     schema: Arc<dyn ConfigSchema>,
     disk: Arc<dyn Disk>,
     dir: PathBuf,
-    folder_version: FolderVersion,
+    dir_version: FolderVersion,
     saved: SavedState,
     keep_bytes: u64,
     /// Outputs deferred to the end of the batch.
@@ -224,7 +224,7 @@ impl QuorumNode {
         }
         if self.published {
             let (image, tail) = (self.images.committed(), self.images.tail());
-            self.folder_version.committed(&*self.disk, image, tail)?;
+            self.dir_version.committed(&*self.disk, image, tail)?;
         }
         self.compact()?;
         Ok(self.take_outputs())
@@ -355,7 +355,7 @@ impl QuorumNode {
     fn do_effect(&mut self, now_ms: u64, effect: Effect) -> Result<(), NodeError> {
         match effect {
             Effect::Append(frame) => {
-                self.folder_version.before(&*self.disk, frame.records())?;
+                self.dir_version.before(&*self.disk, frame.records())?;
                 self.advance_controller(&frame);
                 self.images.push(frame.clone());
                 self.log.push(frame)?;

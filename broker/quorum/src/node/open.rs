@@ -13,7 +13,7 @@ use super::images::Images;
 use super::state_file::{self, SavedState};
 use super::{QuorumNode, folder};
 use crate::controller::ConfigSchema;
-use crate::identity::{FolderVersion, JOIN_ANEW};
+use crate::identity::{FolderVersion, REJOIN};
 use crate::log::{Frame, LogError, MetadataLog, Opened};
 use crate::raft::{LogView, Raft, RaftConfig, Voter, VoterHistory, VoterSet};
 use crate::record::MetadataRecord;
@@ -26,10 +26,10 @@ pub enum OpenError {
     #[error("quorum state: {0}")]
     Disk(#[from] DiskError),
     /// The quorum state is corrupt. Continuing could cause a double vote.
-    #[error("{path} is damaged: {why}; {JOIN_ANEW}")]
+    #[error("{path} is damaged: {why}; {REJOIN}")]
     State { path: String, why: String },
     /// Files that other nodes rely on are missing or were replaced by older copies.
-    #[error("{} is incomplete: {missing}; {JOIN_ANEW}", dir.display())]
+    #[error("{} is incomplete: {missing}; {REJOIN}", dir.display())]
     NotWhole { dir: PathBuf, missing: String },
 }
 
@@ -117,7 +117,7 @@ impl QuorumNode {
             schema,
             disk,
             dir: dir.to_owned(),
-            folder_version: FolderVersion::beside(dir),
+            dir_version: FolderVersion::beside(dir),
             saved,
             keep_bytes: limits.keep_bytes,
             outputs: Vec::new(),

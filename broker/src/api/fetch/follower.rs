@@ -37,7 +37,7 @@ impl Fetch {
         let mut may_join = false;
         // Piggyback the high watermark on the next records, since sending it alone doubles the
         // round trips (KAFKA-9731). Only consumers that read from followers need it sooner.
-        let tells_at_once = self.broker.reads_near;
+        let reports_immediately = self.broker.reads_near;
         for topic in &self.request.topics {
             let hosted = self.find(&view, topic);
             for wanted in &topic.partitions {
@@ -46,7 +46,7 @@ impl Fetch {
                     let request = part(wanted, self.reader, 0, 0);
                     let taken = partition.note_follower(&request).map_err(|error| error.code())?;
                     may_join |= taken.may_join;
-                    Ok(taken.has_news && tells_at_once)
+                    Ok(taken.has_news && reports_immediately)
                 }));
             }
         }

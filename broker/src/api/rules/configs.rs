@@ -61,7 +61,7 @@ macro_rules! alter {
                     resource_name,
                 }
             });
-            Verdict::with_refused(refused.collect(), resources.is_empty(), |of: &mut $response| {
+            Verdict::with_rejected(refused.collect(), resources.is_empty(), |of: &mut $response| {
                 &mut of.responses
             })
         }

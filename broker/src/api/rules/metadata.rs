@@ -10,7 +10,7 @@ use security::acl::CLUSTER;
 use security::acl::Operation::{Alter, Describe};
 use security::acl::ResourceType::{Cluster, Topic};
 
-use super::verdict::take_refused;
+use super::verdict::take_rejected;
 use super::{Access, Verdict, message, require_on_topic};
 
 pub(crate) fn topics(
@@ -21,7 +21,8 @@ pub(crate) fn topics(
     let named = request.topics.as_mut().filter(|topics| !topics.is_empty() || access.version > 0);
     let creates = request.allow_auto_topic_creation
         && access.broker.configs.broker_bool(&access.image, "auto.create.topics.enable");
-    let refused = named.map(|topics| take_refused(topics, |topic| refusal(access, topic, creates)));
+    let refused =
+        named.map(|topics| take_rejected(topics, |topic| refusal(access, topic, creates)));
     let is_nothing_left = request.topics.as_ref().is_some_and(Vec::is_empty);
     let of_topics = request.include_topic_authorized_operations;
     let of_cluster = request.include_cluster_authorized_operations;

@@ -10,7 +10,7 @@ use protocol::messages::{OffsetFetchRequest, OffsetFetchResponse};
 use security::acl::Operation::Describe;
 use security::acl::ResourceType::{Group, Topic};
 
-use super::verdict::take_refused;
+use super::verdict::take_rejected;
 use super::{Access, Verdict, require_on_topic};
 use crate::api::offset_fetch::{BATCHED_FROM, TOP_LEVEL_ERROR_FROM, TOPIC_IDS_FROM};
 
@@ -52,7 +52,7 @@ fn take_topics(
     access: &Access<'_>,
     group: &mut OffsetFetchRequestGroup,
 ) -> Option<Vec<OffsetFetchResponseTopics>> {
-    Some(take_refused(group.topics.as_mut()?, |topic| {
+    Some(take_rejected(group.topics.as_mut()?, |topic| {
         let id = (access.version >= TOPIC_IDS_FROM).then_some(&topic.topic_id);
         let error = require_on_topic(access, Describe, &topic.name, id).err()?;
         let partition = |&partition_index| OffsetFetchResponsePartitions {
@@ -84,7 +84,7 @@ fn one_group(
 ) -> Verdict<OffsetFetchResponse> {
     let group = access.require(Describe, Group, &request.group_id);
     let refused = request.topics.as_mut().map(|topics| {
-        take_refused(topics, |topic| {
+        take_rejected(topics, |topic| {
             let error = group.and_then(|()| access.require(Describe, Topic, &topic.name)).err()?;
             let partitions = topic.partition_indexes.iter().map(|index| no_offset(*index, error));
             Some(OffsetFetchResponseTopic {

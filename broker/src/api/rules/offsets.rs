@@ -15,7 +15,7 @@ use protocol::{ErrorCode, Str};
 use security::acl::Operation::{ClusterAction, Delete, Describe, Read, Write};
 use security::acl::ResourceType::{Group, Topic, TransactionalId};
 
-use super::verdict::take_refused;
+use super::verdict::take_rejected;
 use super::{Access, Verdict, message, require_on_topic};
 
 pub(crate) fn find_coordinator(
@@ -116,7 +116,7 @@ pub(crate) fn delete(
     if let Err(error) = access.require_for_change(Delete, Group, &request.group_id) {
         return Verdict::Refuse(OffsetDeleteResponse { error_code: error.0, ..Default::default() });
     }
-    let refused = take_refused(&mut request.topics, |topic| {
+    let refused = take_rejected(&mut request.topics, |topic| {
         let error = access.require(Read, Topic, &topic.name).err()?;
         let partitions = topic.partitions.iter().map(|partition| OffsetDeleteResponsePartition {
             partition_index: partition.partition_index,

@@ -9,7 +9,7 @@ use protocol::{ErrorCode, Records};
 use security::acl::Operation::{ClusterAction, Read, Write};
 use security::acl::ResourceType::TransactionalId;
 
-use super::verdict::take_refused;
+use super::verdict::take_rejected;
 use super::{Access, require_on_topic};
 
 /// First version of both that names topics by id.
@@ -24,7 +24,7 @@ pub(crate) fn produce(
         Some(id) => access.require(Write, TransactionalId, id),
         None => Err(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED),
     };
-    take_refused(&mut request.topic_data, |topic| {
+    take_rejected(&mut request.topic_data, |topic| {
         let id = (access.version >= TOPIC_IDS_FROM).then_some(&topic.topic_id);
         let error =
             transaction.and_then(|()| require_on_topic(access, Write, &topic.name, id)).err()?;
@@ -57,7 +57,7 @@ pub(crate) fn fetch(
         // Turn the rest into an empty consumer fetch, which cannot touch a follower's session.
         (request.replica_id, request.replica_state.replica_id, request.session_id) = (-1, -1, 0);
     }
-    take_refused(&mut request.topics, |topic| {
+    take_rejected(&mut request.topics, |topic| {
         let error = if is_follower {
             ErrorCode::TOPIC_AUTHORIZATION_FAILED
         } else {

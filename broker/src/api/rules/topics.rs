@@ -8,7 +8,7 @@ use protocol::{ErrorCode, Str, Uuid};
 use security::acl::Operation::{Alter, Delete, Describe, DescribeConfigs};
 use security::acl::ResourceType::Topic;
 
-use super::verdict::take_refused;
+use super::verdict::take_rejected;
 use super::{Access, Verdict, message, take_denied};
 
 pub(crate) fn create(
@@ -26,7 +26,7 @@ pub(crate) fn create(
         error_message: message(error),
         ..Default::default()
     });
-    let verdict = Verdict::with_refused(
+    let verdict = Verdict::with_rejected(
         refused.collect(),
         topics.is_empty(),
         |response: &mut CreateTopicsResponse| &mut response.topics,
@@ -65,7 +65,7 @@ pub(crate) fn create_partitions(
         error_code: error.0,
         error_message: None,
     });
-    Verdict::with_refused(
+    Verdict::with_rejected(
         refused.collect(),
         topics.is_empty(),
         |response: &mut CreatePartitionsResponse| &mut response.results,
@@ -76,13 +76,13 @@ pub(crate) fn delete(
     access: &Access<'_>,
     request: &mut DeleteTopicsRequest,
 ) -> Verdict<DeleteTopicsResponse> {
-    let mut refused = take_refused(&mut request.topic_names, |name| by_name(access, name));
-    refused.extend(take_refused(&mut request.topics, |topic| match &topic.name {
+    let mut refused = take_rejected(&mut request.topic_names, |name| by_name(access, name));
+    refused.extend(take_rejected(&mut request.topics, |topic| match &topic.name {
         Some(name) => by_name(access, name),
         None => by_id(access, topic.topic_id),
     }));
     let is_nothing_left = request.topic_names.is_empty() && request.topics.is_empty();
-    Verdict::with_refused(refused, is_nothing_left, |response: &mut DeleteTopicsResponse| {
+    Verdict::with_rejected(refused, is_nothing_left, |response: &mut DeleteTopicsResponse| {
         &mut response.responses
     })
 }

@@ -37,12 +37,12 @@ impl<A: Default + 'static> Verdict<A> {
         results: fn(&mut A) -> &mut Vec<U>,
         refusal: impl FnMut(&T) -> Option<U>,
     ) -> Self {
-        let refused = take_refused(items, refusal);
-        Self::with_refused(refused, items.is_empty(), results)
+        let refused = take_rejected(items, refusal);
+        Self::with_rejected(refused, items.is_empty(), results)
     }
 
     /// Adds the results of denied items that were already removed.
-    pub(crate) fn with_refused<U: Send + 'static>(
+    pub(crate) fn with_rejected<U: Send + 'static>(
         refused: Vec<U>,
         is_nothing_left: bool,
         results: fn(&mut A) -> &mut Vec<U>,
@@ -75,7 +75,7 @@ impl<A: Default + 'static> Verdict<A> {
 }
 
 /// Removes denied items and returns their results. Does not allocate if there are none.
-pub(super) fn take_refused<T, U>(
+pub(super) fn take_rejected<T, U>(
     items: &mut Vec<T>,
     mut refusal: impl FnMut(&T) -> Option<U>,
 ) -> Vec<U> {

@@ -17,7 +17,7 @@ use crate::partition::waiters::CommitWait;
 use crate::partition::{LogDirGate, Produce};
 
 /// A generous timeout for any flush.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Faults to inject into the next disk calls.
 #[derive(Default)]
@@ -56,7 +56,7 @@ fn produce(partition: &Arc<Partition>) -> Result<Arc<CommitWait>, ErrorCode> {
 
 fn outcome(wait: &Arc<CommitWait>) -> Option<ErrorCode> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
-    runtime.block_on(wait.ended_within(PATIENCE)).failure(0)
+    runtime.block_on(wait.ended_within(TIMEOUT)).failure(0)
 }
 
 #[test]

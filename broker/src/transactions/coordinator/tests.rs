@@ -25,7 +25,7 @@ use crate::internal_topics::test_log::TestLog;
 const NODE: i32 = 1;
 const OTHER: i32 = 2;
 /// A generous timeout to detect hangs.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Fake brokers with scripted marker responses.
 #[derive(Debug, Default)]
@@ -160,7 +160,7 @@ impl World {
                 tokio::task::yield_now().await;
             }
         };
-        tokio::time::timeout(PATIENCE, reached).await.expect(state);
+        tokio::time::timeout(TIMEOUT, reached).await.expect(state);
     }
 
     /// Returns each marker's destination, partitions of `t` and coordinator epoch.
@@ -194,7 +194,7 @@ async fn patiently<T>(ask: impl AsyncFn() -> Result<T, ErrorCode>) -> Result<T, 
             }
         }
     };
-    tokio::time::timeout(PATIENCE, answered)
+    tokio::time::timeout(TIMEOUT, answered)
         .await
         .expect("the request must complete without retries")
 }

@@ -43,7 +43,7 @@ impl Claim {
     ) -> Result<(), DiskError> {
         let Some(log_dir) = dir.parent().filter(|_| !self.is_durable()) else { return Ok(()) };
         sync_metadata(disk, dir)?;
-        self.folders.sync_up_to(self.number, || sync_folders(disk, log_dir))?;
+        self.folders.sync_up_to(self.number, || sync_dirs(disk, log_dir))?;
         self.is_durable.store(true, Ordering::Release);
         Ok(())
     }
@@ -62,7 +62,7 @@ fn sync_metadata(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
     }
 }
 
-fn sync_folders(disk: &dyn Disk, log_dir: &Path) -> Result<(), DiskError> {
+fn sync_dirs(disk: &dyn Disk, log_dir: &Path) -> Result<(), DiskError> {
     #[cfg(feature = "planted")]
     if crate::planted::leaves_out(crate::planted::FirstSync::FolderName) {
         return Ok(());

@@ -60,7 +60,7 @@ impl FlushPlan {
     }
 
     fn sync_active(&self, active: &Segment) -> Result<(), DiskError> {
-        let Some(folder) = self.shared.in_folder() else { return Ok(()) };
+        let Some(folder) = self.shared.in_dir() else { return Ok(()) };
         let _files = folder.files_to_sync();
         let failure = self.shared.failure();
         failure.check(&self.dir)?;
@@ -69,7 +69,7 @@ impl FlushPlan {
     }
 
     fn sync_all(&self) -> Result<(), DiskError> {
-        let Some(folder) = self.shared.in_folder() else { return Ok(()) };
+        let Some(folder) = self.shared.in_dir() else { return Ok(()) };
         let files = folder.files();
         let failure = self.shared.failure();
         failure.check(&self.dir)?;
@@ -192,7 +192,7 @@ impl Log {
     }
 
     fn write_for_a_clean_start(&self) -> Result<(), DiskError> {
-        let Some(folder) = self.shared.in_folder() else { return Ok(()) };
+        let Some(folder) = self.shared.in_dir() else { return Ok(()) };
         let _files = folder.files();
         self.producers.write_snapshot(&*self.disk, &self.dir, self.end_offset)?;
         if !self.producers.is_empty() {

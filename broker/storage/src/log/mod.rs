@@ -328,12 +328,12 @@ impl Log {
     }
 
     /// Returns a guard for modifying files, if the log is writable and owns its directory.
-    fn writable_folder<'a>(&self, shared: &'a LogShared) -> Option<InFolder<'a>> {
+    fn writable_dir<'a>(&self, shared: &'a LogShared) -> Option<InFolder<'a>> {
         #[cfg(feature = "planted")]
         if crate::planted::ignores_leaving() {
-            return shared.in_folder();
+            return shared.in_dir();
         }
-        shared.in_folder().filter(|_| !self.failed)
+        shared.in_dir().filter(|_| !self.failed)
     }
 
     fn must_roll(&self, header: &BatchHeader, now_ms: i64) -> bool {
@@ -360,7 +360,7 @@ impl Log {
     /// If files cannot be created. The old segment stays active.
     pub fn roll(&mut self, now_ms: i64) -> Result<(), DiskError> {
         let shared = Arc::clone(&self.shared);
-        let Some(folder) = self.writable_folder(&shared) else { return Ok(()) };
+        let Some(folder) = self.writable_dir(&shared) else { return Ok(()) };
         if self.active().len() == 0 {
             return Ok(());
         }

@@ -181,7 +181,7 @@ impl LogShared {
     }
 
     /// Returns a guard for modifying files, or `None` if the log has released its directory.
-    pub(super) fn in_folder(&self) -> Option<InFolder<'_>> {
+    pub(super) fn in_dir(&self) -> Option<InFolder<'_>> {
         let _stays = self.folder.read();
         #[cfg(feature = "planted")]
         if crate::planted::ignores_leaving() {

@@ -54,7 +54,7 @@ impl Log {
             return Ok(self.reset_to(offset, now_ms)?);
         }
         let shared = Arc::clone(&self.shared);
-        let folder = self.folder_to_cut(&shared)?;
+        let folder = self.dir_to_cut(&shared)?;
         let files = folder.files();
         let truncated = match shared.failure().check(&self.dir) {
             Ok(()) => self.truncate(offset, now_ms),
@@ -76,7 +76,7 @@ impl Log {
     /// except that lack of space or descriptors for the new segment changes nothing.
     pub fn reset_to(&mut self, offset: i64, now_ms: i64) -> Result<(), DiskError> {
         let shared = Arc::clone(&self.shared);
-        let folder = self.folder_to_cut(&shared)?;
+        let folder = self.dir_to_cut(&shared)?;
         let files = folder.files();
         let checked = shared.failure().check(&self.dir);
         let new = checked.and_then(|()| Segment::create(&self.disk, &self.dir, offset));
@@ -85,11 +85,11 @@ impl Log {
             new => new.and_then(|new| self.reset(&files, new, now_ms)),
         };
         drop(files);
-        reset.inspect_err(|error| self.failed_for_good(error))
+        reset.inspect_err(|error| self.failed_permanently(error))
     }
 
-    fn folder_to_cut<'a>(&self, shared: &'a LogShared) -> Result<InFolder<'a>, DiskError> {
-        self.writable_folder(shared).ok_or_else(|| {
+    fn dir_to_cut<'a>(&self, shared: &'a LogShared) -> Result<InFolder<'a>, DiskError> {
+        self.writable_dir(shared).ok_or_else(|| {
             let source = io::Error::other("the log no longer accepts writes");
             DiskError::new("truncate", &self.dir, source)
         })
@@ -97,16 +97,16 @@ impl Log {
 
     pub(super) fn truncation_failed(&mut self, error: &OpenError) {
         match error {
-            OpenError::Disk(error) => self.failed_for_good(error),
+            OpenError::Disk(error) => self.failed_permanently(error),
             OpenError::Corrupt { path, .. } => {
                 let source = io::Error::other(error.to_string());
-                self.failed_for_good(&DiskError::new("truncate", path, source));
+                self.failed_permanently(&DiskError::new("truncate", path, source));
             }
         }
     }
 
     /// Fails the log even on a full disk, since the operation may be partly done.
-    fn failed_for_good(&mut self, error: &DiskError) {
+    fn failed_permanently(&mut self, error: &DiskError) {
         if !self.failed {
             self.shared.failure().record(error);
         }
@@ -224,7 +224,7 @@ impl Log {
     ) -> Result<usize, DiskError> {
         let shared = Arc::clone(&self.shared);
         // The topic may have been deleted and the directory reused by another log.
-        let Some(folder) = self.writable_folder(&shared) else { return Ok(0) };
+        let Some(folder) = self.writable_dir(&shared) else { return Ok(0) };
         let removed = self.remove_expired(&folder, high_watermark, now_ms);
         removed.map_err(|error| self.disk_failed(error))
     }

@@ -33,9 +33,9 @@ impl LogDir {
         config: LogConfig,
         now_ms: i64,
     ) -> Result<FutureLog, OpenError> {
-        let dir = self.future_folder(&folder);
+        let dir = self.future_dir(&folder);
         self.disk.remove_dir(&dir)?;
-        self.make_folder(&dir, folder.topic_id.as_deref().unwrap_or(UNCLAIMED))?;
+        self.make_dir(&dir, folder.topic_id.as_deref().unwrap_or(UNCLAIMED))?;
         let state = OpenState { is_new: true, ..OpenState::default() };
         let log = self.open_at(&dir, config, state, now_ms)?.0;
         Ok(FutureLog { log, folder })
@@ -46,7 +46,7 @@ impl LogDir {
     /// # Errors
     /// If its directory cannot be removed.
     pub fn remove_future(&self, folder: &Folder) -> Result<(), DiskError> {
-        self.disk.remove_dir(&self.future_folder(folder))
+        self.disk.remove_dir(&self.future_dir(folder))
     }
 
     /// Removes future logs left by the previous process. Returns their topic ids and partitions, so
@@ -115,7 +115,7 @@ impl LogDir {
         }
         self.forget(std::slice::from_ref(&name));
         self.write_without(std::slice::from_ref(&name))?;
-        self.disk.rename(&self.future_folder(&folder), &dir)?;
+        self.disk.rename(&self.future_dir(&folder), &dir)?;
         self.sync_names()?;
         let (log, shared) = self.open_at(&dir, config, state, now_ms)?;
         {
@@ -142,7 +142,7 @@ impl LogDir {
         Ok((log, shared))
     }
 
-    fn future_folder(&self, folder: &Folder) -> PathBuf {
+    fn future_dir(&self, folder: &Folder) -> PathBuf {
         let tag = folder.topic_id.as_deref().unwrap_or(UNCLAIMED);
         self.path.join(leaving_name(folder, tag, FUTURE_SUFFIX))
     }

@@ -207,7 +207,7 @@ impl LogDir {
             // The first flush makes it durable.
             self.forget(std::slice::from_ref(&name));
             self.write_without(std::slice::from_ref(&name))?;
-            self.make_folder(&dir, topic_id)?;
+            self.make_dir(&dir, topic_id)?;
             state.clean = self.clean;
             state.is_new = true;
         }
@@ -223,7 +223,7 @@ impl LogDir {
     }
 
     /// Creates a partition directory with its topic id file.
-    fn make_folder(&self, dir: &Path, topic_id: &str) -> Result<(), DiskError> {
+    fn make_dir(&self, dir: &Path, topic_id: &str) -> Result<(), DiskError> {
         self.disk.create_dir(dir)?;
         let metadata = format!("version: 0\ntopic_id: {topic_id}");
         let file = self.disk.open(&dir.join(METADATA_FILE), OpenMode::Create)?;
@@ -278,7 +278,7 @@ impl LogDir {
     /// When the directory cannot be listed.
     pub fn partitions(&self) -> Result<Vec<PartitionName>, DiskError> {
         let names = self.disk.list(&self.path)?;
-        Ok(names.iter().filter_map(|name| parse_folder(name)).collect())
+        Ok(names.iter().filter_map(|name| parse_dir(name)).collect())
     }
 
     /// Returns the directories of [`LogDir::partitions`] with their topic ids, skipping plain
@@ -335,7 +335,7 @@ fn lock(disk: &dyn Disk, path: &Path) -> Result<Arc<dyn DiskFile>, LogDirError> 
     Ok(file)
 }
 
-fn parse_folder(name: &str) -> Option<PartitionName> {
+fn parse_dir(name: &str) -> Option<PartitionName> {
     if name.starts_with('.') || name.ends_with(DELETE_SUFFIX) || name.ends_with(STRAY_SUFFIX) {
         return None;
     }

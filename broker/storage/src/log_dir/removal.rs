@@ -40,7 +40,7 @@ impl LogDir {
             errors.extend(self.remove_renamed(&renamed));
             // Retry the checkpoint now that space has been freed.
             let names: Vec<_> = folders.iter().map(Folder::name).collect();
-            errors.extend(self.write_without_if_room(&names).err());
+            errors.extend(self.write_without_if_space(&names).err());
         }
         errors
     }
@@ -58,13 +58,13 @@ impl LogDir {
         let leaving: Vec<_> = folders.iter().filter(|of| keep(self.is_of_its_topic(of))).collect();
         let names: Vec<_> = leaving.iter().map(|folder| folder.name()).collect();
         self.forget(&names);
-        if let Err(error) = self.write_without_if_room(&names) {
+        if let Err(error) = self.write_without_if_space(&names) {
             errors.push(error);
             return (Vec::new(), errors);
         }
         let mut doomed = Vec::new();
         for folder in leaving {
-            match self.rename_folder(folder) {
+            match self.rename_dir(folder) {
                 Ok(renamed) => doomed.extend(renamed),
                 Err(error) => errors.push(error),
             }
@@ -90,7 +90,7 @@ impl LogDir {
     }
 
     /// Returns the new path, or `None` if the directory does not exist.
-    fn rename_folder(&self, folder: &Folder) -> Result<Option<PathBuf>, DiskError> {
+    fn rename_dir(&self, folder: &Folder) -> Result<Option<PathBuf>, DiskError> {
         let tag = folder.topic_id.as_deref().unwrap_or(UNCLAIMED);
         let doomed = self.path.join(leaving_name(folder, tag, DELETE_SUFFIX));
         self.disk.remove_dir(&doomed)?;
@@ -131,7 +131,7 @@ impl LogDir {
     pub fn put_all_aside(&self, folders: &[Folder]) -> Vec<DiskError> {
         let names: Vec<_> = folders.iter().map(Folder::name).collect();
         self.forget(&names);
-        if let Err(error) = self.write_without_if_room(&names) {
+        if let Err(error) = self.write_without_if_space(&names) {
             return vec![error];
         }
         let renamed = folders.iter().map(|folder| self.rename_aside(folder));
@@ -203,12 +203,12 @@ impl LogDir {
         others.retain(|(topic, partition)| !is_here(topic, *partition));
         let others: Vec<_> = others.into_iter().collect();
         self.forget(&others);
-        self.write_without_if_room(&others)
+        self.write_without_if_space(&others)
     }
 
     /// Like [`LogDir::write_without`], but ignores a full disk. The removal frees space, and the
     /// next checkpoint writes the files.
-    pub(super) fn write_without_if_room(&self, names: &[PartitionName]) -> Result<(), DiskError> {
+    pub(super) fn write_without_if_space(&self, names: &[PartitionName]) -> Result<(), DiskError> {
         match self.write_without(names) {
             Err(error) if error.is_transient() => {
                 tracing::warn!("the checkpoints still name partitions that are gone: {error}");

@@ -106,9 +106,9 @@ fn full_disk_at_end_of_compaction_is_not_a_device_failure() {
         let full = Arc::new(AtomicBool::new(false));
         let is_full = Arc::clone(&full);
         let disk = HookedDisk::new(move |call, path| {
-            let needs_room = matches!(call, Call::Open | Call::Write)
+            let needs_space = matches!(call, Call::Open | Call::Write)
                 && path.file_name().unwrap().to_string_lossy().starts_with(refused);
-            match needs_room && is_full.load(Ordering::SeqCst) {
+            match needs_space && is_full.load(Ordering::SeqCst) {
                 true => Err(io::ErrorKind::StorageFull.into()),
                 false => Ok(()),
             }

@@ -26,7 +26,7 @@ fn open(dir: &std::path::Path) -> (LogDir, Log) {
 }
 
 /// Asserts that the next batch is accepted, a retry deduplicated and a gap rejected.
-fn assert_goes_on(log: &Log, producer: i64, last: i32, offset: i64) {
+fn assert_continues(log: &Log, producer: i64, last: i32, offset: i64) {
     let check = |sequence| log.producers().check(batch(producer, sequence).header());
     let duplicate = SequenceCheck::Duplicate { base_offset: offset, timestamp: 0 };
     assert_eq!(check(last), Ok(duplicate), "producer {producer}");
@@ -55,8 +55,8 @@ fn producer_state_survives_record_deletion_and_kill() {
         for _ in 0..2 {
             let (_logs, log) = open(dir.path());
             assert_eq!((log.start_offset(), log.end_offset()), (4, 4));
-            assert_goes_on(&log, 7, 2, 3);
-            assert_goes_on(&log, 8, 0, 0);
+            assert_continues(&log, 7, 2, 3);
+            assert_continues(&log, 8, 0, 0);
         }
     }
 }
@@ -81,8 +81,8 @@ fn retention_preserves_state_when_snapshot_is_torn() {
     drop((log, logs));
     let (_logs, log) = open(dir.path());
     assert_eq!(log.start_offset(), 1);
-    assert_goes_on(&log, 8, 0, 0);
-    assert_goes_on(&log, 7, 0, 1);
+    assert_continues(&log, 8, 0, 0);
+    assert_continues(&log, 7, 0, 1);
 }
 
 /// A power failure may bring back a snapshot that retention has removed, and tear the one after it.
@@ -109,11 +109,11 @@ fn ignores_snapshot_older_than_removed_batches() {
     std::fs::write(snapshot(2), b"").unwrap();
 
     let (logs, mut log) = open(dir.path());
-    assert_goes_on(&log, 8, 1, 1);
+    assert_continues(&log, 8, 1, 1);
     log.prepare_truncation(3);
     logs.checkpoint().unwrap();
     log.truncate_to(3, 0).unwrap();
-    assert_goes_on(&log, 7, 0, 2);
+    assert_continues(&log, 7, 0, 2);
     let next = log.producers().check(batch(8, 2).header());
     assert_eq!(next, Ok(SequenceCheck::Append));
 }

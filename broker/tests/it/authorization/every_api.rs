@@ -12,7 +12,7 @@ use super::{allow, restrict, start, within_a_minute};
 use crate::support::{Conn, TestBroker};
 
 /// APIs that need no permission or that filter their response.
-const NEVER_REFUSED: &[ApiKey] = &[
+const NEVER_REJECTED: &[ApiKey] = &[
     ApiKey::ApiVersions,
     ApiKey::DescribeCluster,
     ApiKey::ListGroups,
@@ -85,7 +85,7 @@ async fn every_api_rejects_unauthorized_client() {
         let mut survey = Survey::of(&broker, true).await;
         about_resources(&mut survey, "hidden", id).await;
         about_the_cluster(&mut survey).await;
-        survey.asked.extend(NEVER_REFUSED.iter().chain(NEED_A_LOGIN).map(|key| i16::from(*key)));
+        survey.asked.extend(NEVER_REJECTED.iter().chain(NEED_A_LOGIN).map(|key| i16::from(*key)));
         for api in survey.conn.call(&ApiVersionsRequest::default(), 0).await.api_keys {
             assert!(survey.asked.contains(&api.api_key), "API {} was not asked", api.api_key);
         }

@@ -13,7 +13,7 @@ use crate::offsets_topic::create;
 use crate::three::Cluster;
 
 /// Timeout that only a hung test reaches.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 const TOPICS: [&str; 3] = ["t0", "t1", "t2"];
 const READ_COMMITTED: i8 = 1;
 
@@ -113,7 +113,7 @@ impl Brokers {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn transaction_completes_after_coordinator_is_killed() {
-    tokio::time::timeout(PATIENCE, ends_everywhere()).await.expect("it does not end");
+    tokio::time::timeout(TIMEOUT, ends_everywhere()).await.expect("it does not end");
 }
 
 async fn ends_everywhere() {

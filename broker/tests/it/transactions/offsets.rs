@@ -15,7 +15,7 @@ use super::*;
 use crate::groups::find as find_group;
 
 /// Timeout that only a failing test reaches.
-const PATIENCE: std::time::Duration = std::time::Duration::from_secs(30);
+const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(30);
 /// First version that does not require AddOffsetsToTxn.
 const ADDS_FROM: i16 = 5;
 
@@ -186,7 +186,7 @@ async fn groups_apply_marker_after_sender_disconnects() {
         let mut sender = broker.connect().await;
         sender.send(&WriteTxnMarkersRequest { markers: vec![marker] }, 2).await;
         drop(sender);
-        let stable = tokio::time::timeout(PATIENCE, fetch_stable(&mut conn)).await;
+        let stable = tokio::time::timeout(TIMEOUT, fetch_stable(&mut conn)).await;
         assert_eq!(stable, Ok(round), "it is not known that the transaction has ended");
     }
 }

@@ -150,7 +150,7 @@ impl<W> Coordinator<W> {
         let mut out = Vec::new();
         for id in new.ids_where(|_| true) {
             new.set_deadline(&id, now);
-            new.go_on(&id, now, &mut out);
+            new.proceed(&id, now, &mut out);
         }
         new.schedule(&mut out);
         (new, out)

@@ -95,7 +95,7 @@ impl<W> Coordinator<W> {
             }
             Err(_) if self.ids.contains_key(id) => Err(ErrorCode::CONCURRENT_TRANSACTIONS.into()),
             Err(_) if self.ids.len() >= MAX_IDS => {
-                self.make_room(now, out);
+                self.free_space(now, out);
                 Err(ErrorCode::COORDINATOR_NOT_AVAILABLE.into())
             }
             Err(_) => new_producer_id
@@ -200,15 +200,16 @@ impl<W> Coordinator<W> {
         });
         let answer = match ended {
             Ok(Ended::Now(next)) => {
-                let goes_on = version.raises_epoch().then(|| next.completed(now.wall_ms).producer);
-                self.change(id, next, Some((who, Answer::Ended(Ok(goes_on)))), now, out);
+                let continues =
+                    version.raises_epoch().then(|| next.completed(now.wall_ms).producer);
+                self.change(id, next, Some((who, Answer::Ended(Ok(continues)))), now, out);
                 return;
             }
             Err(Refusal::NeedsProducerId) => {
                 self.ask(Asked::End(Str::copy(id), end, who), out);
                 return;
             }
-            Ok(Ended::Before(goes_on)) => Ok(goes_on),
+            Ok(Ended::Before(continues)) => Ok(continues),
             Err(Refusal::Error(error)) => Err(error),
         };
         out.push(Output::Answer(who, Answer::Ended(answer)));

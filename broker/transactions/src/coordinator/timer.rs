@@ -21,7 +21,7 @@ pub(super) const KEPT_IDS: usize = MAX_IDS / 10 * 9;
 /// Minimum idle time before an id can be evicted.
 pub(super) const SHORTEST_SILENCE_MS: i64 = 3_600_000;
 /// Delay from rejecting a new id to eviction. Limits how often all ids are scanned.
-pub(super) const MAKE_ROOM_MS: u64 = 1_000;
+pub(super) const MAKE_SPACE_MS: u64 = 1_000;
 
 /// Deadlines on the monotonic clock.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ pub(super) struct Timer {
     abort_at_ms: u64,
     expire_at_ms: u64,
     /// Ending transactions that are in backoff.
-    go_on: BTreeSet<(u64, Str)>,
+    proceed: BTreeSet<(u64, Str)>,
     /// Earliest wakeup requested from the owner.
     announced_ms: Option<u64>,
 }
@@ -39,23 +39,23 @@ impl Timer {
         Self {
             abort_at_ms: now.monotonic_ms + settings.abort_interval_ms,
             expire_at_ms: now.monotonic_ms + settings.expiration_interval_ms,
-            go_on: BTreeSet::new(),
+            proceed: BTreeSet::new(),
             announced_ms: None,
         }
     }
 
     pub(super) fn go_on_at(&mut self, at_ms: u64, id: &Str) {
-        self.go_on.insert((at_ms, id.clone()));
+        self.proceed.insert((at_ms, id.clone()));
     }
 
-    fn next_to_go_on(&mut self, now_ms: u64) -> Option<Str> {
-        self.go_on.first().filter(|(at_ms, _)| *at_ms <= now_ms)?;
-        self.go_on.pop_first().map(|(_, id)| id)
+    fn next_to_resume(&mut self, now_ms: u64) -> Option<Str> {
+        self.proceed.first().filter(|(at_ms, _)| *at_ms <= now_ms)?;
+        self.proceed.pop_first().map(|(_, id)| id)
     }
 
     fn next_ms(&self) -> u64 {
-        let go_on = self.go_on.first().map_or(u64::MAX, |(at_ms, _)| *at_ms);
-        self.abort_at_ms.min(self.expire_at_ms).min(go_on)
+        let proceed = self.proceed.first().map_or(u64::MAX, |(at_ms, _)| *at_ms);
+        self.abort_at_ms.min(self.expire_at_ms).min(proceed)
     }
 }
 
@@ -84,8 +84,8 @@ impl<W> Coordinator<W> {
             self.timer.expire_at_ms = now_ms + self.settings.expiration_interval_ms.max(1);
             self.expire(now, &mut out);
         }
-        while let Some(id) = self.timer.next_to_go_on(now_ms) {
-            self.go_on(&id, now, &mut out);
+        while let Some(id) = self.timer.next_to_resume(now_ms) {
+            self.proceed(&id, now, &mut out);
         }
         self.schedule(&mut out);
         out
@@ -133,8 +133,8 @@ impl<W> Coordinator<W> {
     }
 
     /// Schedules eviction after the limit of transactional ids is reached.
-    pub(super) fn make_room(&mut self, now: Now, out: &mut Vec<Output<W>>) {
-        self.timer.expire_at_ms = self.timer.expire_at_ms.min(now.monotonic_ms + MAKE_ROOM_MS);
+    pub(super) fn free_space(&mut self, now: Now, out: &mut Vec<Output<W>>) {
+        self.timer.expire_at_ms = self.timer.expire_at_ms.min(now.monotonic_ms + MAKE_SPACE_MS);
         self.schedule(out);
     }
 

@@ -168,7 +168,7 @@ impl<W> Coordinator<W> {
         } else if is_open(&held.committed) != was_open {
             self.set_deadline(id, now);
         }
-        self.go_on(id, now, out);
+        self.proceed(id, now, out);
     }
 
     /// Times out the request waiting for `write`. The write may still commit, so its transitions
@@ -186,7 +186,7 @@ impl<W> Coordinator<W> {
 
     /// Advances a transaction whose prepare record is committed: sends the markers, then writes the
     /// completion record.
-    pub(super) fn go_on(&mut self, id: &Str, now: Now, out: &mut Vec<Output<W>>) {
+    pub(super) fn proceed(&mut self, id: &Str, now: Now, out: &mut Vec<Output<W>>) {
         let number = self.next_number();
         let Some(held) = self.ids.get_mut(id) else { return };
         let Some(transaction) = held.committed.as_ref().filter(|_| held.change.is_none()) else {
@@ -256,7 +256,7 @@ impl<W> Coordinator<W> {
             }
         }
         if transaction.partitions.is_empty() {
-            self.go_on(id, now, &mut out);
+            self.proceed(id, now, &mut out);
         } else if !sending.to_send.is_empty() {
             self.go_on_later(id, now);
         }

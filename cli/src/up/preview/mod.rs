@@ -68,7 +68,7 @@ fn outcome(desired: &Desired, seen: &see::Seen, key: &ObjectKey) -> Outcome {
         (Kind::Topic, Some(declared)) => {
             topic::compare(declared, seen.topics.get(kafka_name_of(declared)), seen.brokers)
         }
-        _ => match refused_config(desired, key) {
+        _ => match rejected_config(desired, key) {
             Some(refusal) => Outcome::Refused(refusal.to_string()),
             None => Outcome::NotCompared(
                 "Kafka's protocol does not show it; --kubernetes does".to_owned(),
@@ -78,7 +78,7 @@ fn outcome(desired: &Desired, seen: &see::Seen, key: &ObjectKey) -> Outcome {
 }
 
 /// Returns an error if brokers would reject a Cluster's config.
-fn refused_config(desired: &Desired, key: &ObjectKey) -> Option<Refusal> {
+fn rejected_config(desired: &Desired, key: &ObjectKey) -> Option<Refusal> {
     let cluster = desired.cluster.as_ref().filter(|_| key.kind == Kind::Cluster)?;
     let config = &cluster.spec.config;
     let message = check_broker_configs(config).err()?.to_string();

@@ -25,7 +25,7 @@ impl Report {
         self.objects.iter().filter(|(_, outcome)| is(outcome)).count()
     }
 
-    pub(crate) fn is_refused(&self) -> bool {
+    pub(crate) fn is_rejected(&self) -> bool {
         self.count(|outcome| matches!(outcome, Outcome::Refused(_))) > 0
     }
 
@@ -73,11 +73,11 @@ mod tests {
         let mut report = Report::default();
         let topic = |name: &str| format!("Topic/{name}");
         report.add(topic("a"), Outcome::Same);
-        assert!(!report.has_changes() && !report.is_refused());
+        assert!(!report.has_changes() && !report.is_rejected());
         report.add(topic("b"), Outcome::Change(vec!["retention.ms: 1 -> 2".into()]));
         report.add(topic("c"), Outcome::Refused("t.yaml:3: no\n! Topic/x\r".into()));
         report.add("Cluster/d".into(), Outcome::NotCompared("not visible".into()));
-        assert!(report.has_changes() && report.is_refused());
+        assert!(report.has_changes() && report.is_rejected());
         let mut text = Vec::new();
         report.write(&mut text).unwrap();
         assert_eq!(

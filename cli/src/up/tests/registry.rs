@@ -123,10 +123,10 @@ fn port_is_needed_while_object_is_invalid_or_not_passed() {
 #[test]
 fn rejects_topic_change_and_keeps_registry_running() {
     let mut desired = local(&registry("schema.compatibility.level: full"));
-    desired.refuse_other_registry_topic(last_registry().as_ref());
+    desired.reject_other_registry_topic(last_registry().as_ref());
     assert!(desired.refused.is_empty());
     let mut desired = local(&registry("kafkastore.topic: other"));
-    desired.refuse_other_registry_topic(last_registry().as_ref());
+    desired.reject_other_registry_topic(last_registry().as_ref());
     for registry in [running(), RegistryState::Stopped] {
         let running = Running { registry, ..Running::default() };
         let plan = plan(&desired, &Actual::default(), &Memory::default(), &running);
@@ -159,7 +159,7 @@ fn registry_and_address_survive_partial_file_write() {
 fn keeps_registry_while_unreadable_file_may_declare_it() {
     let roots = vec![absolute("pipeline.yaml".as_ref())];
     let desired = Desired { roots, ..desired("kind: [") };
-    assert!(desired.may_be_refused(Kind::SchemaRegistry));
+    assert!(desired.may_be_rejected(Kind::SchemaRegistry));
     let mut memory = Memory::default();
     memory.settings.registry = last_registry();
     let (start, running) = (Instant::now(), Running { registry: running(), ..Running::default() });

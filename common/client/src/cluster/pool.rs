@@ -37,7 +37,7 @@ struct Opener {
     /// A broker has accepted this client.
     has_worked: AtomicBool,
     /// Whether the last connection failed authentication and the failure was logged.
-    is_refused: AtomicBool,
+    is_rejected: AtomicBool,
 }
 
 impl Opener {
@@ -46,11 +46,11 @@ impl Opener {
             Ok(connection) => {
                 tracing::debug!(address, "connected");
                 self.has_worked.store(true, Ordering::Relaxed);
-                self.is_refused.store(false, Ordering::Relaxed);
+                self.is_rejected.store(false, Ordering::Relaxed);
                 Ok(connection)
             }
             Err(error) if error.is_authentication() && self.has_worked.load(Ordering::Relaxed) => {
-                if !self.is_refused.swap(true, Ordering::Relaxed) {
+                if !self.is_rejected.swap(true, Ordering::Relaxed) {
                     tracing::warn!(%error, "the client keeps retrying");
                 }
                 Err(error.passing())
@@ -71,7 +71,7 @@ impl Pool {
             },
             security,
             has_worked: AtomicBool::new(false),
-            is_refused: AtomicBool::new(false),
+            is_rejected: AtomicBool::new(false),
         };
         Self { opener: Arc::new(opener), slots: Mutex::default() }
     }

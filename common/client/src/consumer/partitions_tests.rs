@@ -5,7 +5,7 @@ use protocol::records::{BatchBuilder, Compression};
 
 use super::*;
 
-const ROOM: usize = 1000;
+const SPACE: usize = 1000;
 const TOPIC: Uuid = Uuid([1; 16]);
 /// Id of the recreated topic.
 const NEXT: Uuid = Uuid([2; 16]);
@@ -46,7 +46,7 @@ fn partitions(count: i32) -> Partitions {
 }
 
 fn fetch(partitions: &mut Partitions) -> Vec<Ticket> {
-    let (tickets, _) = partitions.fetchable(ROOM, Instant::now());
+    let (tickets, _) = partitions.fetchable(SPACE, Instant::now());
     partitions.set_busy(&tickets);
     tickets
 }
@@ -91,7 +91,7 @@ fn full_partition_is_not_fetched_and_paused_one_is_not_polled() {
     for ticket in fetch(&mut p) {
         p.take_fetched(&ticket, fetched(0, 100));
     }
-    let (tickets, full) = p.fetchable(ROOM, Instant::now());
+    let (tickets, full) = p.fetchable(SPACE, Instant::now());
     assert_eq!((tickets, full), (vec![], HashSet::from([1])));
     p.set_paused(&[id(0)], true);
     assert!(offsets(&mut p, 1000).iter().all(|(partition, _)| *partition == 1));
@@ -128,9 +128,9 @@ fn failed_fetch_backs_off() {
     let later = now + Duration::from_secs(5);
     let tickets = fetch(&mut p);
     p.failed(&tickets[0], now, later);
-    assert!(p.fetchable(ROOM, now).0.is_empty());
+    assert!(p.fetchable(SPACE, now).0.is_empty());
     assert_eq!(p.next_delay(now), Some(later));
-    assert_eq!(p.fetchable(ROOM, later).0.len(), 1);
+    assert_eq!(p.fetchable(SPACE, later).0.len(), 1);
 }
 
 #[test]

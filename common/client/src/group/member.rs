@@ -229,7 +229,7 @@ async fn give_up(shared: &Shared) -> End {
 pub(super) async fn leave(shared: &Shared, coordinator: &Coordinator) {
     let identity = std::mem::replace(&mut *shared.identity.lock(), Identity::NOBODY);
     let instance_id = shared.config.group_instance_id.as_deref().map(Str::copy);
-    let comes_back = instance_id.is_some() && !shared.for_good.load(Ordering::Relaxed);
+    let comes_back = instance_id.is_some() && !shared.permanently.load(Ordering::Relaxed);
     if identity.member_id.is_empty() || comes_back {
         return;
     }

@@ -220,7 +220,7 @@ struct Shared {
     rejoin: Notify,
     stop: CancellationToken,
     /// Whether a static member is leaving permanently.
-    for_good: AtomicBool,
+    permanently: AtomicBool,
     /// Whether a streams member skips leaving because it will return with the same id.
     stays: AtomicBool,
     ended: CancellationToken,
@@ -301,7 +301,7 @@ impl GroupMember {
             standby_tasks: Mutex::default(),
             rejoin: Notify::new(),
             stop: stop.clone(),
-            for_good: AtomicBool::new(false),
+            permanently: AtomicBool::new(false),
             stays: AtomicBool::new(false),
             ended: CancellationToken::new(),
         });
@@ -350,7 +350,7 @@ impl GroupMember {
 
     /// Like [`GroupMember::leave`], but also removes a static member immediately.
     pub async fn leave_for_good(&self) {
-        self.shared.for_good.store(true, Ordering::Relaxed);
+        self.shared.permanently.store(true, Ordering::Relaxed);
         self.leave().await;
     }
 

@@ -32,7 +32,7 @@ pub(super) struct Accumulator {
     /// State of a transactional producer, which accepts and sends records only in a transaction.
     pub(super) transaction: Option<Transaction>,
     /// Number of senders waiting for buffer space.
-    short_of_room: usize,
+    short_of_space: usize,
     /// Where the last drain began, so that no partition is always last.
     turn: usize,
     idempotent: bool,
@@ -75,7 +75,7 @@ impl Accumulator {
             next_number: 0,
             identity: None,
             transaction: None,
-            short_of_room: 0,
+            short_of_space: 0,
             turn: 0,
             idempotent: config.idempotent,
             one_at_a_time: !config.idempotent && config.max_in_flight == 1,
@@ -89,11 +89,11 @@ impl Accumulator {
     }
 
     /// Disables lingering while a sender waits for buffer space.
-    pub(super) fn set_short_of_room(&mut self, short: bool) {
+    pub(super) fn set_short_of_space(&mut self, short: bool) {
         if short {
-            self.short_of_room += 1;
+            self.short_of_space += 1;
         } else {
-            self.short_of_room = self.short_of_room.saturating_sub(1);
+            self.short_of_space = self.short_of_space.saturating_sub(1);
         }
     }
 
@@ -154,8 +154,8 @@ impl Accumulator {
     }
 
     /// Fails the records that are waiting for the first producer id.
-    pub(super) fn refuse_identity(&mut self, error: &crate::ApiError) -> Vec<Finished> {
-        self.queues.iter_mut().flat_map(|queue| queue.refuse_without_identity(error)).collect()
+    pub(super) fn reject_identity(&mut self, error: &crate::ApiError) -> Vec<Finished> {
+        self.queues.iter_mut().flat_map(|queue| queue.reject_without_identity(error)).collect()
     }
 
     /// Takes all ready batches. `is_free` tells whether a broker can accept another request.
@@ -166,7 +166,7 @@ impl Accumulator {
         is_free: impl Fn(i32) -> bool,
     ) -> Drained {
         let mut drained = Drained::default();
-        let linger = if self.short_of_room > 0 { Duration::ZERO } else { self.linger };
+        let linger = if self.short_of_space > 0 { Duration::ZERO } else { self.linger };
         let mut sizes: HashMap<i32, usize> = HashMap::new();
         let identity = self.transaction.as_ref().map(Transaction::identity);
         let has_stopped = self.transaction.as_ref().is_some_and(Transaction::has_stopped);

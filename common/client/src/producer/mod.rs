@@ -279,7 +279,7 @@ struct ShortOfRoom<'a>(&'a Shared);
 
 impl<'a> ShortOfRoom<'a> {
     fn begin(shared: &'a Shared) -> Self {
-        shared.accumulator.lock().set_short_of_room(true);
+        shared.accumulator.lock().set_short_of_space(true);
         shared.wake.notify_one();
         Self(shared)
     }
@@ -287,6 +287,6 @@ impl<'a> ShortOfRoom<'a> {
 
 impl Drop for ShortOfRoom<'_> {
     fn drop(&mut self) {
-        self.0.accumulator.lock().set_short_of_room(false);
+        self.0.accumulator.lock().set_short_of_space(false);
     }
 }

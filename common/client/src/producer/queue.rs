@@ -197,15 +197,15 @@ impl PartitionQueue {
 
     /// Fails an aborting transaction's batches that are not in flight.
     pub(super) fn abandon(&mut self) -> Vec<Finished> {
-        self.refuse_waiting(ApiError::new(ErrorCode::TRANSACTION_ABORTABLE))
+        self.reject_waiting(ApiError::new(ErrorCode::TRANSACTION_ABORTABLE))
     }
 
     /// Fails all batches if the initial producer id request was rejected.
-    pub(super) fn refuse_without_identity(&mut self, error: &ApiError) -> Vec<Finished> {
-        if self.identity.is_none() { self.refuse_waiting(error.clone()) } else { Vec::new() }
+    pub(super) fn reject_without_identity(&mut self, error: &ApiError) -> Vec<Finished> {
+        if self.identity.is_none() { self.reject_waiting(error.clone()) } else { Vec::new() }
     }
 
-    fn refuse_waiting(&mut self, error: ApiError) -> Vec<Finished> {
+    fn reject_waiting(&mut self, error: ApiError) -> Vec<Finished> {
         self.close_open();
         let refused = ProduceError::Refused { partition: self.partition.clone(), error };
         let waiting = std::mem::take(&mut self.waiting);
@@ -296,7 +296,7 @@ impl PartitionQueue {
                 Some((batch, Ok(Written { partition, base_offset: -1, append_time_ms: None })))
             }
             Answer::Refused(e) if is_about_sequence(e.code) => {
-                self.refuse_sequence(&batch, &e);
+                self.reject_sequence(&batch, &e);
                 self.retry(batch, e.to_string(), retry_at);
                 None
             }
@@ -330,7 +330,7 @@ impl PartitionQueue {
     }
 
     /// Handles an out-of-order sequence, which is expected while older batches are outstanding.
-    fn refuse_sequence(&mut self, batch: &Batch, error: &ApiError) {
+    fn reject_sequence(&mut self, batch: &Batch, error: &ApiError) {
         let older = |place: (u64, i32)| place < batch.place();
         let explained = error.code == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
             && (self.in_flight.iter().any(|n| older(*n))

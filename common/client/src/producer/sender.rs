@@ -175,7 +175,7 @@ impl Sender {
                 if let Some(code @ ErrorCode::CLUSTER_AUTHORIZATION_FAILED) = error.code() {
                     let message = Some("a producer needs Write permission on a topic".to_owned());
                     let refused =
-                        self.shared.accumulator.lock().refuse_identity(&ApiError { code, message });
+                        self.shared.accumulator.lock().reject_identity(&ApiError { code, message });
                     self.finish(refused);
                 }
             }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use client::{Client, ClientConfig, ConfigOp, NewTopic, OffsetSpec, TopicPartition};
 use protocol::{ApiKey, ErrorCode};
 
-use crate::cluster::{Cluster, PATIENCE, numbered, write};
+use crate::cluster::{Cluster, TIMEOUT, numbered, write};
 use crate::proxy::Proxy;
 
 #[tokio::test]
@@ -62,7 +62,7 @@ async fn configs_are_set_and_reset() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, changed).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, changed).await.is_ok());
     assert_eq!(values().await["cleanup.policy"], (Some("compact".to_owned()), true));
     let wrong = vec![("cleanup.policy".to_owned(), ConfigOp::Set("burn".to_owned()))];
     let refused = admin.alter_topic_configs(&name, wrong).await.unwrap_err();
@@ -91,7 +91,7 @@ async fn sets_applies_and_deletes_cluster_wide_default() {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
-        assert!(tokio::time::timeout(PATIENCE, changed).await.is_ok(), "{expected:?}");
+        assert!(tokio::time::timeout(TIMEOUT, changed).await.is_ok(), "{expected:?}");
     }
 }
 
@@ -160,7 +160,7 @@ async fn retried_deletion_spares_recreated_topic() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, deleted).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, deleted).await.is_ok());
     cluster.create(NewTopic::new(&topic)).await;
     assert_eq!(deleting.await.unwrap().unwrap(), [(topic.clone(), Ok(()))]);
     let left = cluster.client().admin().describe_topics(from_ref(&topic)).await.unwrap();

@@ -11,7 +11,7 @@ use protocol::messages::UpdateFeaturesRequest;
 use protocol::messages::update_features_request::FeatureUpdateKey;
 
 /// Timeout for expected events.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A dedicated broker for one test.
 pub(crate) struct Cluster {
@@ -63,8 +63,8 @@ impl Cluster {
     pub(crate) async fn connection(&self) -> Connection {
         let config = ConnectionConfig {
             client_id: "test".to_owned(),
-            connect_timeout: PATIENCE,
-            request_timeout: PATIENCE,
+            connect_timeout: TIMEOUT,
+            request_timeout: TIMEOUT,
             max_response_bytes: 1 << 20,
         };
         Connection::open(&self.bootstrap, config).await.unwrap()
@@ -94,7 +94,7 @@ impl Cluster {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
-        assert!(tokio::time::timeout(PATIENCE, known).await.is_ok());
+        assert!(tokio::time::timeout(TIMEOUT, known).await.is_ok());
     }
 }
 
@@ -136,7 +136,7 @@ pub(crate) async fn poll_until(consumer: &Consumer, count: usize) -> Vec<Consume
             records.extend(consumer.poll(Duration::from_millis(200)).await.unwrap());
         }
     };
-    let done = tokio::time::timeout(PATIENCE, all).await;
+    let done = tokio::time::timeout(TIMEOUT, all).await;
     assert!(done.is_ok(), "{} of {count} records arrived", records.len());
     records
 }

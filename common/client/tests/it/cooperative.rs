@@ -11,7 +11,7 @@ use client::{
 use parking_lot::Mutex;
 
 use crate::cluster::{
-    Cluster, PATIENCE, from_start, group_name, numbered, poll_until, texts, write,
+    Cluster, TIMEOUT, from_start, group_name, numbered, poll_until, texts, write,
 };
 use crate::heartbeats::{POLL, join, until};
 use crate::lost_member::remove;
@@ -50,7 +50,7 @@ async fn until_state(client: &Client, group: &str, wanted: &str) {
             tokio::time::sleep(POLL).await;
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, there).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, there).await.is_ok());
 }
 
 /// Returns three members in a rebalance started by the third. The first keeps its two partitions.
@@ -115,7 +115,7 @@ async fn dropped_cooperative_member_leaves_group() {
             tokio::time::sleep(POLL).await;
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, left).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, left).await.is_ok());
 }
 
 #[tokio::test]
@@ -131,7 +131,7 @@ async fn retained_partitions_can_be_lost_during_join() {
         }
         first.poll(POLL).await.unwrap();
     };
-    assert!(tokio::time::timeout(PATIENCE, lost).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, lost).await.is_ok());
     assert_eq!(first.take_rebalance_events(), [RebalanceEvent::Lost(kept.clone())]);
     let late = first.commit(&[(kept[0].clone(), 1)]).await;
     assert!(matches!(late, Err(CommitError::Rebalanced(_))), "{late:?}");
@@ -148,7 +148,7 @@ async fn retained_partitions_can_be_lost_during_join() {
             }
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, shared).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, shared).await.is_ok());
 }
 
 #[tokio::test]
@@ -231,7 +231,7 @@ async fn notifies_listener_of_moved_and_lost_partitions() {
             second.poll(POLL).await.unwrap();
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, lost).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, lost).await.is_ok());
     until(&[(&first, 2), (&second, 2)]).await;
 }
 
@@ -269,7 +269,7 @@ async fn read_all(members: &[&Consumer], seen: &mut Vec<ConsumerRecord>, count: 
             }
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, all).await.is_ok(), "{} of {count}", seen.len());
+    assert!(tokio::time::timeout(TIMEOUT, all).await.is_ok(), "{} of {count}", seen.len());
 }
 
 /// First-release members offer only `range`. Two rolling restarts migrate the group without

@@ -10,7 +10,7 @@ use client::{
 use parking_lot::Mutex;
 
 use crate::cluster::{
-    Cluster, PATIENCE, from_start, group_name, numbered, poll_until, texts, write,
+    Cluster, TIMEOUT, from_start, group_name, numbered, poll_until, texts, write,
 };
 
 fn config(group: &str) -> ConsumerConfig {
@@ -37,7 +37,7 @@ async fn poll_while(consumers: &[&Consumer], not_yet: impl Fn() -> bool) {
             }
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, polling).await.is_ok(), "it does not happen");
+    assert!(tokio::time::timeout(TIMEOUT, polling).await.is_ok(), "it does not happen");
 }
 
 fn partitions(consumer: &Consumer) -> BTreeSet<i32> {
@@ -130,7 +130,7 @@ async fn commit_on_revocation_avoids_duplicates() {
             *listener.consumer.lock() = None;
         });
     }
-    assert!(tokio::time::timeout(PATIENCE, tasks.join_all()).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, tasks.join_all()).await.is_ok());
     let seen = seen.lock().clone();
     let unique: BTreeSet<_> = seen.iter().copied().collect();
     assert_eq!((seen.len(), unique.len()), (400, 400), "each record once");
@@ -275,7 +275,7 @@ async fn supports_custom_group_protocol() {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, settled).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, settled).await.is_ok());
     let (a, b) = (last(&protocols[0]).unwrap(), last(&protocols[1]).unwrap());
     assert_eq!((a.generation, &a.leader_id), (b.generation, &b.leader_id));
     assert!(a.is_leader() != b.is_leader());
@@ -287,7 +287,7 @@ async fn supports_custom_group_protocol() {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, next).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, next).await.is_ok());
     for member in &members {
         member.leave().await;
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use client::{Client, ConsumeError, Consumer, ConsumerConfig, RebalanceEvent, TopicPartition};
 
 use crate::cluster::{
-    Cluster, PATIENCE, from_start, group_name, numbered, poll_until, texts, write,
+    Cluster, TIMEOUT, from_start, group_name, numbered, poll_until, texts, write,
 };
 use crate::cooperative::Keeper;
 use crate::lost_member::remove;
@@ -33,7 +33,7 @@ pub(crate) async fn until(consumers: &[(&Consumer, usize)]) {
             }
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, shared).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, shared).await.is_ok());
 }
 
 #[tokio::test]
@@ -96,7 +96,7 @@ async fn a_member_that_was_removed_reports_its_loss_and_joins_again() {
         }
     };
     let all: Vec<_> = (0..2).map(|p| TopicPartition::new(topic.clone(), p)).collect();
-    let event = tokio::time::timeout(PATIENCE, lost).await.unwrap();
+    let event = tokio::time::timeout(TIMEOUT, lost).await.unwrap();
     assert_eq!(event, RebalanceEvent::Lost(all));
     until(&[(&consumer, 2)]).await;
 }
@@ -120,7 +120,7 @@ async fn static_member_regains_its_partitions() {
     // Unlike in the classic protocol, a new member cannot fence a live one.
     let impatient = ConsumerConfig { session_timeout_ms: 200, ..named("1") };
     let third = join(&client, &impatient, &topic);
-    let refused = tokio::time::timeout(PATIENCE, third.poll(PATIENCE)).await.unwrap();
+    let refused = tokio::time::timeout(TIMEOUT, third.poll(TIMEOUT)).await.unwrap();
     assert!(matches!(refused, Err(ConsumeError::Group(_))), "{refused:?}");
     until(&[(&again, 2)]).await;
     again.close().await;
@@ -129,7 +129,7 @@ async fn static_member_regains_its_partitions() {
             let _ = third.poll(POLL).await;
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, taken).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, taken).await.is_ok());
 }
 
 #[tokio::test]
@@ -154,7 +154,7 @@ async fn commit_on_revocation_avoids_duplicates() {
             }
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, all).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, all).await.is_ok());
     for consumer in [&first, &second] {
         seen.extend(texts(&consumer.poll(POLL).await.unwrap()));
     }
@@ -185,7 +185,7 @@ async fn retained_partitions_keep_their_positions() {
             again += consumer.poll(POLL).await.unwrap().len();
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, shared).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, shared).await.is_ok());
     assert_eq!(again, 0);
     assert_eq!(poll_until(&consumer, 20).await.len(), 20, "of those that came back");
     assert_eq!(*keeper.0.lock(), [("new", 4), ("gone", 2), ("new", 0), ("new", 2)]);
@@ -204,7 +204,7 @@ async fn stalled_static_member_does_not_fence_its_replacement() {
             tokio::time::sleep(POLL).await;
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, out).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, out).await.is_ok());
     let new = join(&client, &named, &topic);
     until(&[(&new, 1)]).await;
     let refused = async {
@@ -214,7 +214,7 @@ async fn stalled_static_member_does_not_fence_its_replacement() {
             }
         }
     };
-    let error = tokio::time::timeout(PATIENCE, refused).await.unwrap();
+    let error = tokio::time::timeout(TIMEOUT, refused).await.unwrap();
     assert!(matches!(&error, ConsumeError::Group(e) if e.is_replaced()), "{error}");
     old.poll(POLL).await.unwrap();
     until(&[(&new, 1)]).await;

@@ -3,7 +3,7 @@
 use client::{Client, ClientConfig, CommitError, ConsumerConfig, RebalanceEvent, TopicPartition};
 use protocol::{ApiKey, ErrorCode};
 
-use crate::cluster::{Cluster, PATIENCE, group_name};
+use crate::cluster::{Cluster, TIMEOUT, group_name};
 use crate::heartbeats::{POLL, config, join, until};
 use crate::proxy::Proxy;
 
@@ -42,7 +42,7 @@ async fn unauthorized_topic_is_reported_without_losing_partitions() {
     proxy.fail_next(ApiKey::ConsumerGroupHeartbeat, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
     consumer.subscribe(vec![topic, "secret".to_owned()]).unwrap();
     let refused = async { while consumer.poll(POLL).await.is_ok() {} };
-    assert!(tokio::time::timeout(PATIENCE, refused).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, refused).await.is_ok());
     for _ in 0..10 {
         consumer.poll(POLL).await.unwrap();
     }
@@ -72,7 +72,7 @@ async fn member_learns_group_session_timeout() {
             tokio::time::sleep(POLL).await;
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, doubtful).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, doubtful).await.is_ok());
 }
 
 /// The coordinator rejects a stale epoch for revoked partitions. A retry with the current epoch
@@ -85,11 +85,11 @@ async fn retries_rejected_commit_only_for_owned_partitions() {
     let consumers =
         (join(&proxy.client(), &config, &topic), join(&cluster.client(), &config, &topic));
     until(&[(&consumers.0, 1), (&consumers.1, 1)]).await;
-    let refused_once = async |partitions: Vec<TopicPartition>| {
+    let rejected_once = async |partitions: Vec<TopicPartition>| {
         proxy.fail_next(ApiKey::OffsetCommit, ErrorCode::STALE_MEMBER_EPOCH);
         consumers.0.commit(&[(partitions[0].clone(), 5)]).await
     };
-    refused_once(consumers.0.assignment()).await.unwrap();
-    let refused = refused_once(consumers.1.assignment()).await;
+    rejected_once(consumers.0.assignment()).await.unwrap();
+    let refused = rejected_once(consumers.1.assignment()).await;
     assert!(matches!(refused, Err(CommitError::Rebalanced(_))), "{refused:?}");
 }

@@ -4,9 +4,7 @@ use std::time::Duration;
 
 use client::{Consumer, ConsumerConfig, ProduceError, Producer, ProducerConfig, ProducerRecord};
 
-use crate::cluster::{
-    Cluster, PATIENCE, from_start, group_name, numbered, poll_until, read, write,
-};
+use crate::cluster::{Cluster, TIMEOUT, from_start, group_name, numbered, poll_until, read, write};
 use crate::lost_member::remove;
 use crate::proxy::Proxy;
 
@@ -37,7 +35,7 @@ async fn buffered_records_are_not_written_after_partition_loss() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, lost).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, lost).await.is_ok());
     assert!(matches!(producer.flush().await, Err(ProduceError::Closed)));
     assert!(matches!(delivery.await, Err(ProduceError::Closed)));
     assert!(matches!(producer.send(result()).await, Err(ProduceError::Closed)));

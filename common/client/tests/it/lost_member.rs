@@ -7,7 +7,7 @@ use client::{Client, CommitError, Consumer, ConsumerConfig, RebalanceEvent, Topi
 use protocol::messages::leave_group_request::MemberIdentity;
 use protocol::messages::{ConsumerGroupHeartbeatRequest, LeaveGroupRequest};
 
-use crate::cluster::{Cluster, PATIENCE, from_start, group_name, numbered, poll_until, write};
+use crate::cluster::{Cluster, TIMEOUT, from_start, group_name, numbered, poll_until, write};
 use crate::proxy::Proxy;
 
 #[tokio::test]
@@ -31,7 +31,7 @@ async fn lost_member_does_not_overwrite_successors_commit() {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, out).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, out).await.is_ok());
 
     let successor = Consumer::new(&client, config);
     successor.subscribe(vec![topic]).unwrap();
@@ -90,7 +90,7 @@ impl Superseded {
                 }
             }
         };
-        assert!(tokio::time::timeout(PATIENCE, taken).await.is_ok());
+        assert!(tokio::time::timeout(TIMEOUT, taken).await.is_ok());
         successor.commit(&[(partition.clone(), 10)]).await.unwrap();
         Self { stalled, client, group, partition, _successor: successor, _cluster: cluster }
     }
@@ -137,7 +137,7 @@ async fn rejoined_member_does_not_commit_before_polling() {
     assert_eq!(group.committed().await, Some(10));
 
     // The poll must report the loss immediately, even if nothing else happens.
-    let noticed = tokio::time::timeout(PATIENCE, group.stalled.poll(2 * PATIENCE)).await;
+    let noticed = tokio::time::timeout(TIMEOUT, group.stalled.poll(2 * TIMEOUT)).await;
     assert!(matches!(noticed, Ok(Ok(records)) if records.is_empty()));
     let lost = RebalanceEvent::Lost(vec![group.partition.clone()]);
     assert_eq!(group.stalled.take_rebalance_events(), [lost]);
@@ -180,6 +180,6 @@ async fn ignores_assignment_received_after_session_timeout() {
             consumer.poll(Duration::from_millis(20)).await.unwrap();
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, assigned).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, assigned).await.is_ok());
     assert!(!consumer.is_member());
 }

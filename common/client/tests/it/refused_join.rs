@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use client::{ConsumeError, Consumer, ConsumerConfig, GroupConfig, GroupMember};
 
-use crate::cluster::{Cluster, PATIENCE, from_start, group_name, numbered, write};
+use crate::cluster::{Cluster, TIMEOUT, from_start, group_name, numbered, write};
 use crate::group::Counting;
 
 #[tokio::test]
@@ -19,13 +19,13 @@ async fn joins_once_rejection_is_resolved() {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, joined).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, joined).await.is_ok());
 
     let config = ConsumerConfig { group_id: Some(group), ..from_start() };
     let consumer = Consumer::new(&client, config);
     consumer.subscribe(vec![topic]).unwrap();
     for _ in 0..2 {
-        let refused = consumer.poll(PATIENCE).await;
+        let refused = consumer.poll(TIMEOUT).await;
         assert!(matches!(refused, Err(ConsumeError::Group(_))), "{refused:?}");
     }
     other.leave().await;
@@ -35,5 +35,5 @@ async fn joins_once_rejection_is_resolved() {
             let _ = consumer.poll(Duration::from_millis(20)).await;
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, joined).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, joined).await.is_ok());
 }

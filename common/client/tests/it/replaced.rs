@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use client::{Client, ConsumeError, Consumer, ConsumerConfig};
 
-use crate::cluster::{Cluster, PATIENCE, from_start, group_name};
+use crate::cluster::{Cluster, TIMEOUT, from_start, group_name};
 use crate::proxy::Proxy;
 
 const POLL: Duration = Duration::from_millis(50);
@@ -33,7 +33,7 @@ async fn until_assigned(consumer: &Consumer) {
             consumer.poll(POLL).await.unwrap();
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, assigned).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, assigned).await.is_ok());
 }
 
 /// Polls `old` until it fails and asserts that `new` remains a member.
@@ -48,7 +48,7 @@ async fn check_replaced(old: &Consumer, new: &Consumer) {
             }
         }
     };
-    let error = tokio::time::timeout(PATIENCE, refused).await.unwrap();
+    let error = tokio::time::timeout(TIMEOUT, refused).await.unwrap();
     assert!(matches!(error, ConsumeError::Group(_)), "{error}");
     assert!(error.to_string().contains("worker-1"), "{error}");
     for _ in 0..10 {
@@ -82,7 +82,7 @@ async fn member_fenced_while_stalled_does_not_rejoin() {
             tokio::time::sleep(POLL).await;
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, out).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, out).await.is_ok());
     let new = start(&client, config(&group), &topic).await;
     check_replaced(&old, &new).await;
 }

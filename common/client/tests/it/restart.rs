@@ -8,7 +8,7 @@ use client::{
     Producer, ProducerConfig, ProducerRecord, TopicPartition,
 };
 
-use crate::cluster::{PATIENCE, from_start, group_name, numbered, read, texts};
+use crate::cluster::{TIMEOUT, from_start, group_name, numbered, read, texts};
 
 async fn end(client: &Client) -> usize {
     let wanted = [(TopicPartition::new("t", 0), OffsetSpec::Latest)];
@@ -68,7 +68,7 @@ async fn producer_and_group_resume_after_restart() {
             seen.extend(consumer.poll(Duration::from_millis(100)).await.unwrap());
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, rest).await.is_ok(), "{} arrived", seen.len());
+    assert!(tokio::time::timeout(TIMEOUT, rest).await.is_ok(), "{} arrived", seen.len());
     assert_eq!(texts(&seen), wanted, "the group saw each once, in order");
     consumer.close().await;
     broker.stop().await;

@@ -14,7 +14,7 @@ use security::acl::{Acl, Operation, ResourceType};
 use security::sasl::scram::Hash;
 use tokio::time::{sleep, timeout};
 
-use crate::cluster::{PATIENCE, from_start, numbered, poll_until, texts, write};
+use crate::cluster::{TIMEOUT, from_start, numbered, poll_until, texts, write};
 
 /// Returns a client whose retry timeout exceeds the test's.
 fn client(address: &str, keys: &Properties) -> Client {
@@ -68,7 +68,7 @@ fn member(client: &Client, group: &str) -> Consumer {
 }
 
 async fn refusal(client: Client) -> String {
-    let error = timeout(PATIENCE, client.admin().describe_cluster()).await.unwrap().unwrap_err();
+    let error = timeout(TIMEOUT, client.admin().describe_cluster()).await.unwrap().unwrap_err();
     assert!(error.is_authentication() && !error.is_retriable(), "{error}");
     error.to_string()
 }
@@ -101,7 +101,7 @@ async fn topic_and_group_acls_suffice_and_missing_one_is_named() {
     let failure = async |client: &Client, topic: &'static str| {
         let producer = Producer::new(client, ProducerConfig::default());
         let written = async { producer.send(ProducerRecord::new(topic, "a")).await?.await };
-        timeout(PATIENCE, written).await.unwrap().unwrap_err().to_string()
+        timeout(TIMEOUT, written).await.unwrap().unwrap_err().to_string()
     };
     assert!(failure(&ann, "other").await.ends_with("access the topic other"));
     let unwritten = failure(&login(&cluster, "PLAIN", "pat", r#"p\"a:t"#), "t").await;
@@ -112,13 +112,13 @@ async fn topic_and_group_acls_suffice_and_missing_one_is_named() {
     curious.subscribe(vec!["other".to_owned()]).unwrap();
     let unseen = async {
         loop {
-            if let Err(error) = curious.poll(PATIENCE).await {
+            if let Err(error) = curious.poll(TIMEOUT).await {
                 break error.to_string();
             }
         }
     };
-    assert!(timeout(PATIENCE, unseen).await.unwrap().ends_with("access the topic other"));
-    let outside = member(&ann, "foreign").poll(PATIENCE).await.unwrap_err().to_string();
+    assert!(timeout(TIMEOUT, unseen).await.unwrap().ends_with("access the topic other"));
+    let outside = member(&ann, "foreign").poll(TIMEOUT).await.unwrap_err().to_string();
     assert!(
         outside.contains("foreign") && outside.contains("GROUP_AUTHORIZATION_FAILED"),
         "{outside}"
@@ -143,7 +143,7 @@ async fn throttled_request_is_not_written_after_lease_ends() {
         consumer.close().await;
         held.await
     };
-    let held = timeout(PATIENCE, outcomes).await.unwrap();
+    let held = timeout(TIMEOUT, outcomes).await.unwrap();
     assert!(matches!(held, Err(ProduceError::Closed)), "{held:?}");
 }
 
@@ -154,8 +154,8 @@ async fn a_connection_outlives_its_sessions() {
         ClientSecurity::from_properties(&cluster.login_keys("SCRAM-SHA-512", "ann", "first"));
     let config = ConnectionConfig {
         client_id: "test".to_owned(),
-        connect_timeout: PATIENCE,
-        request_timeout: PATIENCE,
+        connect_timeout: TIMEOUT,
+        request_timeout: TIMEOUT,
         max_response_bytes: 1 << 20,
     };
     let connection = Connection::open_secured(&cluster.login_address(), config, &security.unwrap())
@@ -184,7 +184,7 @@ async fn clients_resume_when_password_is_valid_again() {
         records.extend(consumer.poll(Duration::ZERO).await.unwrap());
         sleep(Duration::from_millis(50)).await;
     }
-    timeout(PATIENCE, producer.close()).await.unwrap().unwrap();
+    timeout(TIMEOUT, producer.close()).await.unwrap().unwrap();
     records.extend(poll_until(&consumer, 50 - records.len()).await);
     assert_eq!(texts(&records), numbered(50));
 }

@@ -4,7 +4,7 @@ use futures_util::FutureExt;
 use protocol::Str;
 use tokio::time::timeout;
 
-use crate::cluster::{Cluster, PATIENCE};
+use crate::cluster::{Cluster, TIMEOUT};
 
 #[tokio::test]
 async fn call_suspended_while_connecting_does_not_block_others() {
@@ -18,8 +18,8 @@ async fn call_suspended_while_connecting_does_not_block_others() {
     assert!((&mut connecting).now_or_never().is_none());
     assert!((&mut suspended).now_or_never().is_none());
 
-    let other = timeout(PATIENCE, client.topic(&topic)).await.expect("another call is held up");
+    let other = timeout(TIMEOUT, client.topic(&topic)).await.expect("another call is held up");
     assert_eq!(other.unwrap().partitions.len(), 1);
-    assert_eq!(timeout(PATIENCE, suspended).await.unwrap().unwrap().partitions.len(), 1);
-    assert_eq!(timeout(PATIENCE, connecting).await.unwrap().unwrap().len(), 1);
+    assert_eq!(timeout(TIMEOUT, suspended).await.unwrap().unwrap().partitions.len(), 1);
+    assert_eq!(timeout(TIMEOUT, connecting).await.unwrap().unwrap().len(), 1);
 }

@@ -9,7 +9,7 @@ use client::{
 };
 use protocol::ApiKey;
 
-use crate::cluster::{Cluster, PATIENCE, from_start, group_name, numbered, poll_until, write};
+use crate::cluster::{Cluster, TIMEOUT, from_start, group_name, numbered, poll_until, write};
 use crate::proxy::Proxy;
 
 async fn create_again(cluster: &Cluster, topic: &str) {
@@ -42,7 +42,7 @@ async fn offsets_count_for_the_topic_that_was_read(cluster: &Cluster, client: &C
             assert!(consumer.poll(Duration::from_millis(20)).await.unwrap().is_empty());
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, noticed).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, noticed).await.is_ok());
     assert_eq!(consumer.topic_id(&partition), old, "nothing of the new topic was read");
     consumer.commit(&[(partition.clone(), 10)]).await.unwrap();
     assert_eq!(committed(&consumer, &partition).await, None, "before its first record");
@@ -80,7 +80,7 @@ async fn a_record_for_a_partition_that_the_new_topic_lacks_fails() {
     create_again(&cluster, &topic).await;
     // The producer does not know of it yet.
     let delivery = producer.send(record).await.unwrap();
-    let failed = tokio::time::timeout(PATIENCE, delivery).await;
+    let failed = tokio::time::timeout(TIMEOUT, delivery).await;
     assert!(matches!(failed, Ok(Err(ProduceError::UnknownPartition(_)))), "{failed:?}");
 }
 
@@ -97,7 +97,7 @@ async fn topic_created_after_subscription_is_read_from_beginning() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, made).await.is_ok(), "by the subscription");
+    assert!(tokio::time::timeout(TIMEOUT, made).await.is_ok(), "by the subscription");
     write(&client, &topic, 0, &numbered(3)).await;
     assert_eq!(poll_until(&consumer, 3).await[0].offset, 0);
 

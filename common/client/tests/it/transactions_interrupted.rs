@@ -8,7 +8,7 @@ use client::{
 };
 use protocol::{ApiKey, ErrorCode};
 
-use crate::cluster::{Cluster, PATIENCE, group_name, poll_until, texts};
+use crate::cluster::{Cluster, TIMEOUT, group_name, poll_until, texts};
 use crate::proxy::Proxy;
 use crate::transactions::{committed_only, ready, send};
 
@@ -49,7 +49,7 @@ async fn caller_retries_timed_out_commit() {
     producer.begin_transaction().await.unwrap();
     send(&producer, &topic, &["once".to_owned()]).await;
     proxy.hang_next(ApiKey::EndTxn);
-    let committed = tokio::time::timeout(PATIENCE, producer.commit_transaction()).await;
+    let committed = tokio::time::timeout(TIMEOUT, producer.commit_transaction()).await;
     let doubtful = committed.unwrap().unwrap_err();
     assert!(doubtful.is_retriable(), "{doubtful}");
     let early = producer.abort_transaction().await;

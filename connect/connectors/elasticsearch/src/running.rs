@@ -68,7 +68,7 @@ impl Running {
     /// It takes all records or none.
     pub(crate) async fn put(&mut self, records: &[SinkRecord]) -> Result<(), ConnectError> {
         let is_ready =
-            |bulk: &Bulk| bulk.has_room(records.len()) && bulk.trouble(MAX_WAIT).is_none();
+            |bulk: &Bulk| bulk.has_capacity(records.len()) && bulk.trouble(MAX_WAIT).is_none();
         if !self.work(MAX_WAIT, is_ready).await? {
             let why =
                 self.bulk.trouble(Duration::ZERO).unwrap_or("the server has not answered yet");

@@ -54,7 +54,7 @@ impl Settings {
     }
 
     /// `/logs/orders`.
-    pub(crate) fn logs_folder(&self, topic: &str) -> Result<String, Failure> {
+    pub(crate) fn logs_dir(&self, topic: &str) -> Result<String, Failure> {
         self.folders.logs(topic).map_err(Failure::Fatal)
     }
 

@@ -58,7 +58,7 @@ fn a_topics_folder_may_have_parts_of_its_name() {
         r"store.url=hdfs://ns/base/;topics.dir=/${2}/${topic}/;topic.capture.groups.regex=(\w+)\.(\w+)",
     );
     assert_eq!(grouped.topic_folder("a.b").unwrap(), "/base/b/a.b/a.b");
-    assert_eq!(grouped.logs_folder("a.b").unwrap(), "/base/logs/a.b");
+    assert_eq!(grouped.logs_dir("a.b").unwrap(), "/base/logs/a.b");
     assert!(grouped.topic_folder("a.b.c").is_err());
 }
 

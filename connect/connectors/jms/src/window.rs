@@ -34,7 +34,7 @@ struct Held {
 }
 
 impl Window {
-    pub(crate) fn poll_room(&self, context: &Context<'_>) -> Poll<()> {
+    pub(crate) fn poll_space(&self, context: &Context<'_>) -> Poll<()> {
         let mut held = self.0.lock();
         if held.is_removed || held.bytes < MAX_HELD_BYTES {
             return Poll::Ready(());
@@ -77,18 +77,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn acknowledged_messages_make_room() {
+    fn acknowledged_messages_make_space() {
         let window = Window::default();
-        let has_room = || window.poll_room(&Context::from_waker(Waker::noop())).is_ready();
+        let has_capacity = || window.poll_space(&Context::from_waker(Waker::noop())).is_ready();
         window.hold(10);
-        assert!(has_room());
+        assert!(has_capacity());
         window.hold(MAX_HELD_BYTES);
         window.release(1);
-        assert!(!has_room());
+        assert!(!has_capacity());
         window.release(5);
-        assert!(has_room());
+        assert!(has_capacity());
         window.hold(MAX_MESSAGE_BYTES);
         window.remove_limit();
-        assert!(has_room());
+        assert!(has_capacity());
     }
 }

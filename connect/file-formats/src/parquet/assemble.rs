@@ -84,8 +84,8 @@ impl Row<'_> {
             return self.pass(list).map(|()| Vec::new());
         }
         let mut items = vec![item(self)?];
-        let goes_on = |next: Levels| next.repetition > list.at.repetition;
-        while self.cursors[list.columns.start].peek().is_some_and(goes_on) {
+        let continues = |next: Levels| next.repetition > list.at.repetition;
+        while self.cursors[list.columns.start].peek().is_some_and(continues) {
             items.push(item(self)?);
         }
         Ok(items)

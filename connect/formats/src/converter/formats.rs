@@ -35,7 +35,7 @@ impl ConverterPlugin for Offer {
     }
 
     fn make(&self, role: Role, config: &Config) -> Result<Box<dyn Converter>, DataError> {
-        keys::refuse_unsupported(config)?;
+        keys::reject_unsupported(config)?;
         let (config, problems) = self.config_def().parse(config);
         if let Some(problem) = problems.into_iter().next() {
             return Err(DataError::new(problem.message));

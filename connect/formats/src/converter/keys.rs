@@ -58,7 +58,7 @@ const UNSUPPORTED: [(&str, Option<&str>); 25] = [
     ("wrapper.for.raw.primitives", Some("true")),
 ];
 
-pub(super) fn refuse_unsupported(config: &Config) -> Result<(), DataError> {
+pub(super) fn reject_unsupported(config: &Config) -> Result<(), DataError> {
     for (key, value) in config {
         let value = value.trim().to_ascii_lowercase();
         let refused = UNSUPPORTED.iter().any(|(beginning, ours)| {

@@ -6,7 +6,7 @@ use connect_formats::avro::Avro;
 use connect_formats::format::{Definition, Fit, Format};
 use serde_json::json;
 
-use crate::support::{assert_refused, plain, read, record, write, write_as};
+use crate::support::{assert_rejected, plain, read, record, write, write_as};
 
 fn one_field(schema: Schema) -> Schema {
     SchemaBuilder::structure().name("R").field("f", schema).build()
@@ -60,15 +60,15 @@ fn null_becomes_the_default_unless_told_otherwise() {
 fn invalid_names_are_rejected_or_scrubbed() {
     let schema =
         SchemaBuilder::structure().name("my-db.1st").field("cena Kč", Schema::int32()).build();
-    assert_refused(Avro::default().describe(Some(&schema)), "scrub.invalid.names");
+    assert_rejected(Avro::default().describe(Some(&schema)), "scrub.invalid.names");
     let avro = Avro { scrub_names: true, ..Avro::default() };
     let (text, bytes) = write(&avro, &schema, &record(&schema, [Value::Int32(1)]));
     assert_eq!(avro.record_name(&Definition::new(&*text)).unwrap(), "my_db.x1st");
     assert_eq!(plain(&read(&avro, &text, &bytes).unwrap().value), json!({"cena_K_C4_8D": 1}));
     let twice =
         SchemaBuilder::structure().field("a b", Schema::int8()).field("a-b", Schema::int8());
-    assert_refused(avro.describe(Some(&twice.build())), "two fields would be called a_b");
-    assert_refused(
+    assert_rejected(avro.describe(Some(&twice.build())), "two fields would be called a_b");
+    assert_rejected(
         avro.describe(Some(&one_field(one_field(Schema::int8())))),
         "two different types",
     );
@@ -121,14 +121,17 @@ fn a_registered_schema_is_matched_by_name() {
     let extra = || json!({"name": "extra", "type": "string", "default": "x"});
     let good = target(1, extra());
     assert_eq!(write(Value::Int32(1), &good, Fit::Lenient).unwrap(), b"\xff\xfe\x02\x02x");
-    assert_refused(
+    assert_rejected(
         write(Value::Null, &good, Fit::Lenient),
         "field \"old\": the schema does not allow null",
     );
-    assert_refused(write(Value::Int32(1), &good, Fit::Strict), "it is optional");
-    assert_refused(write(Value::Int32(1), &target(2, extra()), Fit::Lenient), "decimal of scale 1");
+    assert_rejected(write(Value::Int32(1), &good, Fit::Strict), "it is optional");
+    assert_rejected(
+        write(Value::Int32(1), &target(2, extra()), Fit::Lenient),
+        "decimal of scale 1",
+    );
     let needy = target(1, json!({"name": "extra", "type": "string"}));
-    assert_refused(write(Value::Int32(1), &needy, Fit::Lenient), "it has no default");
+    assert_rejected(write(Value::Int32(1), &needy, Fit::Lenient), "it has no default");
 }
 
 #[test]
@@ -150,7 +153,7 @@ fn schemaless_values_round_trip() {
     avro.encoder(None, &own, Fit::Own).unwrap().encode(&value, &mut bytes).unwrap();
     assert_eq!(read(&avro, &own.text, &bytes).unwrap(), SchemaAndValue { schema: None, value });
     apache_avro::Schema::parse_str(&own.text).unwrap();
-    assert_refused(
+    assert_rejected(
         read(&avro, &own.text, &b"\0\0\0\0\0\0\0\x02\x02".repeat(10_000)),
         "levels deep",
     );
@@ -160,5 +163,5 @@ fn schemaless_values_round_trip() {
 fn a_decimal_is_not_written_without_its_scale() {
     let (schema, value) = (logical::decimal(2).build(), Value::Bytes(vec![5].into()));
     let written = write_as(&Avro::default(), &schema, &value, "\"bytes\"", Fit::Strict);
-    assert_refused(written, "decimal of scale 2 cannot be written as its bytes");
+    assert_rejected(written, "decimal of scale 2 cannot be written as its bytes");
 }

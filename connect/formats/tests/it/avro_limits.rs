@@ -3,13 +3,13 @@
 use connect_formats::avro::Avro;
 use serde_json::json;
 
-use crate::support::{assert_refused, read};
+use crate::support::{assert_rejected, read};
 
 #[test]
 fn rejects_recursive_schema() {
     let list =
         json!({"type": "record", "name": "L", "fields": [{"name": "next", "type": ["null", "L"]}]});
-    assert_refused(read(&Avro::default(), &list.to_string(), b"\0"), "L contains itself");
+    assert_rejected(read(&Avro::default(), &list.to_string(), b"\0"), "L contains itself");
 }
 
 #[test]
@@ -18,7 +18,7 @@ fn rejects_schema_expanding_to_a_billion_types() {
         let fields = json!([{"name": "a", "type": inner}, {"name": "b", "type": format!("T{}", level - 1)}]);
         json!({"type": "record", "name": format!("T{level}"), "fields": fields})
     });
-    assert_refused(read(&Avro::default(), &schema.to_string(), b""), "more than 100000 types");
+    assert_rejected(read(&Avro::default(), &schema.to_string(), b""), "more than 100000 types");
 }
 
 #[test]
@@ -36,7 +36,7 @@ fn validates_lengths_counts_and_indexes() {
         (json!("boolean"), b"\x02", "none of the 2"),
         (json!(["null", "int"]), b"\x04", "none of the 2"),
     ] {
-        assert_refused(read(&Avro::default(), &schema.to_string(), bytes), words);
+        assert_rejected(read(&Avro::default(), &schema.to_string(), bytes), words);
     }
 }
 
@@ -49,6 +49,6 @@ fn the_empty_fields_of_wide_unions_count() {
     };
     assert!(read(b"\x0a", 6).is_ok());
     // 60 items in a short record, and 30,000 in a long one.
-    assert_refused(read(b"\x78", 61), "too many values");
-    assert_refused(read(b"\xe0\xd4\x03", 1 << 20), "too many values");
+    assert_rejected(read(b"\x78", 61), "too many values");
+    assert_rejected(read(b"\xe0\xd4\x03", 1 << 20), "too many values");
 }

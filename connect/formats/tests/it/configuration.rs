@@ -3,7 +3,7 @@
 use connect_api::{Plugin, Role};
 
 use crate::platform::make;
-use crate::support::assert_refused;
+use crate::support::assert_rejected;
 
 pub(crate) const MANUAL: &str = include_str!("../../../../docs/guides/connect/converters.md");
 
@@ -32,7 +32,7 @@ fn rejects_unsupported_and_invalid_settings() {
         ("basic.auth.credentials.source=SASL_INHERIT", "must be URL or USER_INFO"),
     ] {
         assert!(!format!("{:?}", make(settings)).contains("s3cret"));
-        assert_refused(make(settings), words);
+        assert_rejected(make(settings), words);
     }
     let good = "generalized.sum.type.support=FALSE basic.auth.credentials.source=USER_INFO \
                 basic.auth.user.info=me:s3cret";

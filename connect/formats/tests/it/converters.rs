@@ -11,7 +11,7 @@ use tokio::net::TcpListener;
 
 use crate::configuration::MANUAL;
 use crate::platform::{Platform, make};
-use crate::support::{assert_refused, plain, record};
+use crate::support::{assert_rejected, plain, record};
 
 fn order(more: &[(&str, Schema, Value)]) -> SchemaAndValue {
     let id = [("id", Schema::int64(), Value::Int64(7))];
@@ -58,10 +58,10 @@ async fn each_format_registers_writes_and_reads() {
         assert_eq!(reader.read("copy", &[], &bytes).await.unwrap().schema.unwrap().version(), None);
         let finder = platform.converter(name, "auto.register.schemas=false normalize.schemas=true");
         assert_eq!(finder.write(name, &data).await.unwrap(), bytes);
-        assert_refused(finder.write("other", &data).await, "auto.register.schemas=false");
+        assert_rejected(finder.write("other", &data).await, "auto.register.schemas=false");
         known.push((name, writer, reader, bytes));
     }
-    assert_refused(known[0].2.read("t", &[], &known[1].3).await, "of type JSON, not AVRO");
+    assert_rejected(known[0].2.read("t", &[], &known[1].3).await, "of type JSON, not AVRO");
     platform.stop().await;
     for (topic, writer, reader, bytes) in known {
         assert_eq!(writer.0.from_connect(topic, &data), Ok(Some(bytes.clone())));
@@ -91,12 +91,12 @@ async fn schemas_change_as_far_as_the_registry_allows() {
     assert_eq!(pinned.write("t", &new).await.unwrap(), first);
 
     let refused = avro.write("t", &order(&[("must", Schema::int8(), Value::Int8(1))])).await;
-    assert_refused(
+    assert_rejected(
         refused.clone(),
         "for subject t-value: the schema registry answered with status 409",
     );
     let unknown = avro.read("t", &[], &Bytes::from_static(b"\0\0\0\x10\0")).await;
-    assert_refused(unknown.clone(), "failed to fetch schema 4096");
+    assert_rejected(unknown.clone(), "failed to fetch schema 4096");
     for error in [refused.unwrap_err(), unknown.unwrap_err()] {
         assert!(!ConnectError::from(error).is_retriable());
     }
@@ -122,7 +122,7 @@ async fn subjects_follow_the_strategy_and_the_manual() {
         let bytes = avro.write("t", &order(&[])).await.unwrap();
         assert_eq!(avro.read("t", &[], &bytes).await.unwrap().schema.unwrap().version(), Some(1));
         let text = SchemaAndValue::new(Schema::string(), Value::string("a"));
-        assert_refused(avro.write("t", &text).await, "needs the name of a record");
+        assert_rejected(avro.write("t", &text).await, "needs the name of a record");
     }
     assert_eq!(
         ask(&platform, "/subjects", None).await,
@@ -162,7 +162,7 @@ async fn references_and_headers_are_followed() {
     for unknown in [by_guid.clone(), negative] {
         assert!(!ConnectError::from(unknown.unwrap_err()).is_retriable());
     }
-    assert_refused(by_guid, "failed to fetch schema 01010101-0101-0101-0101-010101010101");
+    assert_rejected(by_guid, "failed to fetch schema 01010101-0101-0101-0101-010101010101");
 
     let bytes = avro.write("t", &prefixed).await.unwrap();
     assert_eq!(avro.0.from_connect_with("t", &mut headers, &prefixed), Ok(Some(bytes)));
@@ -208,5 +208,5 @@ async fn unresponsive_instance_times_out() {
     let limits = "max.retries=0 http.connect.timeout.ms=10 http.read.timeout.ms=10";
     let settings = format!("schema.registry.url=http://{} {limits}", silent.local_addr().unwrap());
     let written = make("Avro", Role::Value, &settings).unwrap().write("t", &order(&[])).await;
-    assert_refused(written, "is not available");
+    assert_rejected(written, "is not available");
 }

@@ -9,7 +9,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
 use crate::platform::{Driver, make};
-use crate::support::assert_refused;
+use crate::support::assert_rejected;
 
 type Answer = (u16, &'static str);
 
@@ -69,7 +69,7 @@ async fn rejecting_instance_is_not_preferred() {
         let (right, wrong) = (serve(&[(503, ""), GOOD]).await.0, serve(&[wrong]).await.0);
         let avro = converter(&format!("{right},{wrong}"));
         let data = SchemaAndValue::new(Schema::int32(), Value::Int32(1));
-        assert_refused(avro.write("t", &data).await, "status 404");
+        assert_rejected(avro.write("t", &data).await, "status 404");
         assert_eq!(read(&avro).await, Ok(Value::Int32(1)));
     }
 }

@@ -5,7 +5,7 @@ use connect_formats::format::{Definition, Fit, Format};
 use connect_formats::json::JsonSchema;
 use serde_json::{Value as Json, json};
 
-use crate::support::{assert_refused, plain, read, record, write, write_as};
+use crate::support::{assert_rejected, plain, read, record, write, write_as};
 
 #[test]
 fn a_struct_is_an_object_with_indexed_properties() {
@@ -28,7 +28,7 @@ fn a_struct_is_an_object_with_indexed_properties() {
     let write =
         |type_| write_as(&JsonSchema::default(), &schema, &value, &target(type_), Fit::Strict);
     assert_eq!(write("number"), Ok(bytes));
-    assert_refused(write("string"), "field \"id\": int32 cannot be written as its string");
+    assert_rejected(write("string"), "field \"id\": int32 cannot be written as its string");
 }
 
 #[test]
@@ -39,7 +39,7 @@ fn decimals_as_numbers_keep_every_digit() {
     let (text, bytes) = write(&format, &logical::decimal(2).build(), &value);
     assert_eq!(bytes, digits.as_bytes());
     assert_eq!(read(&format, &text, &bytes).unwrap().value, value);
-    assert_refused(read(&format, &text, b"0.001"), "not a decimal of scale 2");
+    assert_rejected(read(&format, &text, b"0.001"), "not a decimal of scale 2");
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn reads_hand_written_schemas() {
         [&json!(1000), &Json::Null, &json!("M")]
     );
     assert_eq!(found["pet"]["io.confluent.connect.json.OneOf.field.2"], json!({"breed": "pug"}));
-    assert_refused(read(format, r#"{"pet": 1}"#), "field \"id\": it is missing");
+    assert_rejected(read(format, r#"{"pet": 1}"#), "field \"id\": it is missing");
     assert!(
         read(JsonSchema { optional_unless_required: true, ..format }, "{}").unwrap()["id"]
             .is_null()
@@ -84,15 +84,15 @@ fn reads_hand_written_schemas() {
 fn rejects_schemas_connect_cannot_represent() {
     let read =
         |schema: Json, bytes: &[u8]| read(&JsonSchema::default(), &schema.to_string(), bytes);
-    assert_refused(read(json!({"properties": {"next": {"$ref": "#"}}}), b"{}"), "contains itself");
-    assert_refused(read(json!({"allOf": [{"$ref": "#"}]}), b"{}"), "levels deep");
-    assert_refused(
+    assert_rejected(read(json!({"properties": {"next": {"$ref": "#"}}}), b"{}"), "contains itself");
+    assert_rejected(read(json!({"allOf": [{"$ref": "#"}]}), b"{}"), "levels deep");
+    assert_rejected(
         read(json!({"$ref": "other.json"}), b"{}"),
         "not in the schema or its references",
     );
-    assert_refused(read(json!({"type": "array"}), b"[]"), "needs a \"type\"");
-    assert_refused(read(json!({"type": "string"}), &[b'['; 100_000]), "not JSON");
-    assert_refused(JsonSchema::default().describe(None), "has no schema");
+    assert_rejected(read(json!({"type": "array"}), b"[]"), "needs a \"type\"");
+    assert_rejected(read(json!({"type": "string"}), &[b'['; 100_000]), "not JSON");
+    assert_rejected(JsonSchema::default().describe(None), "has no schema");
 }
 
 #[test]
@@ -106,7 +106,7 @@ fn union_members_cannot_add_properties() {
         json!({"allOf": [{"properties": id}, {"anyOf": members}]}),
         json!({"allOf": [{"type": "object"}, {"oneOf": members}]}),
     ] {
-        assert_refused(read(schema), "field \"iban\": a oneOf or anyOf");
+        assert_rejected(read(schema), "field \"iban\": a oneOf or anyOf");
     }
     assert!(read(json!({"properties": id, "anyOf": [{"required": ["id"]}]})).is_ok());
 }
@@ -139,11 +139,11 @@ fn strict_check_rejects_incompatible_schema() {
     let write = |target: Json| {
         write_as(&JsonSchema::default(), &schema, &value, &target.to_string(), Fit::Strict)
     };
-    assert_refused(write(json!({"properties": {"note": {"type": "string"}}})), "not allow null");
-    assert_refused(write(json!({"type": "object", "additionalProperties": false})), "no further");
+    assert_rejected(write(json!({"properties": {"note": {"type": "string"}}})), "not allow null");
+    assert_rejected(write(json!({"type": "object", "additionalProperties": false})), "no further");
     let mut target =
         json!({"properties": {"note": {"type": ["string", "null"]}, "id": {"type": "integer"}}});
     assert!(write(target.clone()).is_ok());
     target["required"] = json!(["id"]);
-    assert_refused(write(target), "required there");
+    assert_rejected(write(target), "required there");
 }

@@ -7,7 +7,7 @@ use registry::{Registry, RegistryConfig};
 use std::time::Duration;
 use transport::upgrade::use_certificate_of;
 
-const PATIENCE: Patience = Patience {
+const TIMEOUT: Patience = Patience {
     connect_timeout: Duration::from_secs(30),
     read_timeout: Duration::from_secs(30),
     retries: 0,
@@ -23,7 +23,7 @@ async fn presents_worker_certificate_only_to_own_cluster_registry() {
     config.properties = cluster.worker_keys("worker");
     let registry = Registry::start(config).await.unwrap();
     let endpoints = vec![Endpoint::parse(&format!("http://{}", registry.addr())).unwrap()];
-    let client = RegistryClient::new(endpoints, TrustStore::default(), PATIENCE, "AVRO").unwrap();
+    let client = RegistryClient::new(endpoints, TrustStore::default(), TIMEOUT, "AVRO").unwrap();
     let register = || client.register("orders-value", "\"int\"", false);
 
     let without = register().await.unwrap_err();
@@ -39,7 +39,7 @@ async fn presents_worker_certificate_only_to_own_cluster_registry() {
     let other = TrustStore::parse(&Authority::new("other").pem()).unwrap();
     for (trust, expected) in [(TrustStore::default(), Some(1)), (other, None)] {
         let endpoints = vec![Endpoint::parse(&format!("https://{}", registry.addr())).unwrap()];
-        let client = RegistryClient::new(endpoints, trust, PATIENCE, "AVRO").unwrap();
+        let client = RegistryClient::new(endpoints, trust, TIMEOUT, "AVRO").unwrap();
         assert_eq!(client.look_up("orders-value", "\"int\"", false).await.ok(), expected);
     }
 }

@@ -8,7 +8,7 @@ use protox::prost::Message;
 use protox::prost_reflect::DynamicMessage;
 use serde_json::json;
 
-use crate::support::{assert_refused, plain, read, record, write, write_as};
+use crate::support::{assert_rejected, plain, read, record, write, write_as};
 
 const SHOP: &str = "syntax = 'proto3'; package shop;
     message Tree { Tree left = 1; }
@@ -104,7 +104,7 @@ message Order {
         read(b"\0\x12\x05\x0a\x01\x05\x18\x01"),
         Ok(json!({"id": 0, "price": [50], "tags": []}))
     );
-    assert_refused(read(b"\0\x12\x05\x0a\x01\x05\x18\x03"), "scale 3 does not fit scale 2");
+    assert_rejected(read(b"\0\x12\x05\x0a\x01\x05\x18\x03"), "scale 3 does not fit scale 2");
 }
 
 #[test]
@@ -117,17 +117,17 @@ fn a_primitive_is_a_wrapper() {
 #[test]
 fn rejects_unrepresentable_data() {
     let format = Protobuf::default();
-    assert_refused(read(&format, SHOP, b"\0"), "shop.Tree contains itself");
-    assert_refused(read(&format, SHOP, b"\x02\x08"), "no message at [4]");
-    assert_refused(read(&format, SHOP, &[ORDER, b"\x10\x01"].concat()), "not one of the enum's");
-    assert_refused(
+    assert_rejected(read(&format, SHOP, b"\0"), "shop.Tree contains itself");
+    assert_rejected(read(&format, SHOP, b"\x02\x08"), "no message at [4]");
+    assert_rejected(read(&format, SHOP, &[ORDER, b"\x10\x01"].concat()), "not one of the enum's");
+    assert_rejected(
         read(&format, &"message A { /* } **/ // }\n".repeat(10_000), b"\0"),
         "levels deep",
     );
     let lists = SchemaBuilder::array(SchemaBuilder::array(Schema::int8()).build()).build();
-    assert_refused(format.describe(Some(&lists)), "HoistField");
+    assert_rejected(format.describe(Some(&lists)), "HoistField");
     let nested = SchemaBuilder::structure().field("f", lists).build();
-    assert_refused(format.describe(Some(&nested)), "cannot nest");
+    assert_rejected(format.describe(Some(&nested)), "cannot nest");
 }
 
 #[test]
@@ -144,7 +144,7 @@ fn only_one_field_of_a_oneof_may_be_set() {
             Fit::Strict,
         )
     };
-    assert_refused(write(Value::string("c")), "another field of its oneof");
+    assert_rejected(write(Value::string("c")), "another field of its oneof");
     let found = read(&format, target, &write(Value::Null).unwrap()).unwrap();
     assert_eq!(plain(&found.value), json!({"pay_0": {"card": null, "iban": "i"}}));
 }
@@ -164,6 +164,6 @@ fn decimal_requires_target_with_scale() {
             Fit::Strict,
         )
     };
-    assert_refused(write(schema(4)), "scale 4 does not fit scale 2");
+    assert_rejected(write(schema(4)), "scale 4 does not fit scale 2");
     assert!(write(schema(1)).is_ok());
 }

@@ -60,7 +60,7 @@ pub(crate) fn plain(value: &Value) -> Json {
 }
 
 #[track_caller]
-pub(crate) fn assert_refused<T: std::fmt::Debug>(result: Result<T, impl ToString>, words: &str) {
+pub(crate) fn assert_rejected<T: std::fmt::Debug>(result: Result<T, impl ToString>, words: &str) {
     let message = result.map_err(|error| error.to_string()).unwrap_err();
     assert!(message.contains(words), "{message}");
 }

@@ -10,7 +10,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 
 use crate::platform::{Driver, Platform, make_with};
-use crate::support::assert_refused;
+use crate::support::assert_rejected;
 
 const LOCATION: &str = "schema.registry.ssl.truststore.location";
 const CERTIFICATES: &str = "schema.registry.ssl.truststore.certificates";
@@ -81,7 +81,10 @@ async fn requires_trusted_certificate_matching_host() {
 fn rejects_trust_store_without_https_url() {
     let pem = certificate();
     let settings = [("schema.registry.url", "http://127.0.0.1"), (CERTIFICATES, pem.as_str())];
-    assert_refused(make_with("Avro", Role::Value, settings.into_iter()), "is only used with https");
+    assert_rejected(
+        make_with("Avro", Role::Value, settings.into_iter()),
+        "is only used with https",
+    );
 }
 
 #[test]
@@ -92,6 +95,6 @@ fn ignores_whitespace_and_reports_truncated_certificate() {
         let text: String = pem.lines().flat_map(|line| [line, blank()]).collect();
         TrustStore::parse(&text).unwrap();
         let cut = &pem[..random.usize(27..pem.trim_end().len())];
-        assert_refused(TrustStore::parse(&(text + cut)), "certificate 2 is damaged");
+        assert_rejected(TrustStore::parse(&(text + cut)), "certificate 2 is damaged");
     }
 }

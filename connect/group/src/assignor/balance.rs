@@ -106,8 +106,8 @@ impl<'a> Balance<'a> {
         self.free.sort_unstable();
         for job in self.free {
             let limit = share + usize::from(above < larger);
-            let with_room = self.loads.iter_mut().filter(|load| load.count < limit);
-            let best = with_room.min_by_key(|load| (load.count_of(job.connector()), load.count));
+            let with_space = self.loads.iter_mut().filter(|load| load.count < limit);
+            let best = with_space.min_by_key(|load| (load.count_of(job.connector()), load.count));
             if let Some(load) = best {
                 load.assign(job);
                 above += usize::from(load.count > share);

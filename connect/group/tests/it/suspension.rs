@@ -37,14 +37,14 @@ fn suspended() -> Member {
 fn jobs_resume_only_if_no_nonempty_generation_was_missed() {
     let cases =
         [(6, false, true), (7, true, true), (7, false, false), (8, true, false), (5, false, false)];
-    for (generation, was_empty, goes_on) in cases {
+    for (generation, was_empty, continues) in cases {
         let mut member = suspended();
         member.expelled();
         member.group_described(was_empty);
         lead_alone(&mut member, generation, LATER);
-        let expected = if goes_on { vec![Rejoin] } else { vec![Stop(work(ALL)), Rejoin] };
+        let expected = if continues { vec![Rejoin] } else { vec![Stop(work(ALL)), Rejoin] };
         assert_eq!(member.poll(LATER), expected, "{generation} {was_empty}");
-        assert_eq!((member.may_run(LATER), member.must_drop_jobs()), (goes_on, !goes_on));
+        assert_eq!((member.may_run(LATER), member.must_drop_jobs()), (continues, !continues));
     }
 }
 

@@ -127,7 +127,7 @@ impl Machine {
             self.restarting.remove(&StatusKey::Task(id.clone()));
             return;
         };
-        if self.makes_tasks_anew(&id.connector) {
+        if self.recreates_tasks(&id.connector) {
             return;
         }
         let epoch = self.take_epoch();
@@ -145,7 +145,7 @@ impl Machine {
 
     /// Returns whether a changed connector is regenerating its tasks. Old tasks keep running but
     /// are not started.
-    fn makes_tasks_anew(&self, name: &str) -> bool {
+    fn recreates_tasks(&self, name: &str) -> bool {
         let phase = self.connectors.get(name).map(|run| &run.phase);
         let entry = self.config.get(name);
         let is_changed = entry.is_some_and(|entry| {

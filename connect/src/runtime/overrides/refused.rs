@@ -37,7 +37,7 @@ mod tests {
     #[test]
     fn rejects_login_with_file_or_shadowed_by_certificate() {
         let one = |key: &str, value: &str| Config::from([(key.to_owned(), value.to_owned())]);
-        for (protocol, entry, is_refused) in [
+        for (protocol, entry, is_rejected) in [
             ("SASL_SSL", r#"M required username=c password="a.location";"#, false),
             ("SASL_SSL", r#"M required ssl.keystore.location="/key";"#, true),
             ("SASL_SSL", r#"M required keyTab="/key";"#, true),
@@ -45,7 +45,7 @@ mod tests {
         ] {
             let overrides = one(JAAS, entry);
             let found = refused(&one(PROTOCOL, protocol), &overrides).map(|(key, _)| key);
-            assert_eq!(found, is_refused.then_some(JAAS), "{protocol}: {entry}");
+            assert_eq!(found, is_rejected.then_some(JAAS), "{protocol}: {entry}");
         }
     }
 }

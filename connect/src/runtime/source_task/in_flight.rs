@@ -48,16 +48,16 @@ impl InFlight {
     /// Returns whether a record fits the open run and the share. If not, send and close the run
     /// first.
     pub(in crate::runtime) fn fits(&self, bytes: usize) -> bool {
-        self.gathered_bytes + bytes <= MAX_RUN_BYTES && self.has_room(bytes)
+        self.gathered_bytes + bytes <= MAX_RUN_BYTES && self.has_capacity(bytes)
     }
 
-    fn has_room(&self, bytes: usize) -> bool {
+    fn has_capacity(&self, bytes: usize) -> bool {
         self.share.held() + bytes <= self.share.for_producer()
     }
 
     /// Waits until a record of this cost fits into the share, or is the only one.
-    pub(in crate::runtime) async fn wait_for_room(&mut self, bytes: usize) {
-        while !self.has_room(bytes) && self.wait_for_oldest().await {}
+    pub(in crate::runtime) async fn wait_for_space(&mut self, bytes: usize) {
+        while !self.has_capacity(bytes) && self.wait_for_oldest().await {}
     }
 
     pub(in crate::runtime) fn gather(&mut self, record: ProducerRecord, bytes: usize) {

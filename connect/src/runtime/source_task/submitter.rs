@@ -136,7 +136,7 @@ impl Writer for Submitter {
                 let bytes = cost_of(&record);
                 if !self.in_flight.fits(bytes) {
                     Box::pin(self.hand_over()).await?;
-                    Box::pin(self.in_flight.wait_for_room(bytes)).await;
+                    Box::pin(self.in_flight.wait_for_space(bytes)).await;
                 }
                 self.in_flight.gather(record, bytes);
             }

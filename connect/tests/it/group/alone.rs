@@ -11,7 +11,7 @@ use crate::support::{Platform, eventually};
 /// Longer than the session of [`member_config`].
 const OUTAGE: Duration = Duration::from_secs(8);
 
-async fn assert_goes_on(worker: WorkerHandle, name: &str) {
+async fn assert_continues(worker: WorkerHandle, name: &str) {
     let polls = probe::runs(name)[0].polls;
     eventually("the task polls again", || async {
         let runs = probe::runs(name)[0];
@@ -31,7 +31,7 @@ async fn tasks_resume_after_outage_longer_than_session() {
     platform.stop_broker().await;
     tokio::time::sleep(OUTAGE).await;
     platform.start_broker().await;
-    assert_goes_on(worker, "outage").await;
+    assert_continues(worker, "outage").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -51,7 +51,7 @@ async fn tasks_resume_after_worker_is_expelled() {
     })
     .await;
     proxy.cut(false);
-    assert_goes_on(worker, "expelled").await;
+    assert_continues(worker, "expelled").await;
 }
 
 /// The session timeout far exceeds the test timeout.

@@ -22,7 +22,7 @@ pub(super) struct Runs {
     pub(super) starts: u32,
     pub(super) polls: u32,
     pub(super) now: u32,
-    pub(super) most_at_once: u32,
+    pub(super) max_concurrent: u32,
 }
 
 /// Keyed by connector and task. Each test uses a distinct connector name.
@@ -71,7 +71,7 @@ impl SourceTask for ProbeTask {
         let runs = all.entry(id.clone()).or_default();
         runs.starts += 1;
         runs.now += 1;
-        runs.most_at_once = runs.most_at_once.max(runs.now);
+        runs.max_concurrent = runs.max_concurrent.max(runs.now);
         Box::pin(tokio::time::sleep(self.delay).map(Ok))
     }
 

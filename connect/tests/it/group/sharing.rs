@@ -8,7 +8,7 @@ use crate::support::{Platform, eventually};
 
 fn assert_each_ran_alone(connector: &str) {
     let runs = probe::runs(connector);
-    assert!(!runs.is_empty() && runs.iter().all(|runs| runs.most_at_once == 1), "{runs:?}");
+    assert!(!runs.is_empty() && runs.iter().all(|runs| runs.max_concurrent == 1), "{runs:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

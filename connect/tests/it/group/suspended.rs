@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::proxy::Proxy;
 use super::{join, member_config, probe, put_probe, until_shared};
-use crate::support::{PATIENCE, Platform, append, eventually};
+use crate::support::{Platform, TIMEOUT, append, eventually};
 
 /// A worker with a short session behind a proxy that holds connections.
 struct Alone {
@@ -77,7 +77,7 @@ async fn rejoins_when_task_is_suspended_while_connecting() {
         assert_eq!(probe::runs("beside")[0].starts, 1);
         alone.worker.shutdown().await;
     };
-    tokio::time::timeout(PATIENCE, test).await.expect("the tasks did not resume");
+    tokio::time::timeout(TIMEOUT, test).await.expect("the tasks did not resume");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -95,5 +95,5 @@ async fn rejoins_when_task_is_suspended_while_fencing() {
         alone.assert_written(&["one", "two"]).await;
         alone.worker.shutdown().await;
     };
-    tokio::time::timeout(PATIENCE, test).await.expect("the task did not resume");
+    tokio::time::timeout(TIMEOUT, test).await.expect("the task did not resume");
 }

@@ -21,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 use crate::support::{Platform, eventually};
 
 /// How long a task may take to end.
-const PATIENCE: std::time::Duration = std::time::Duration::from_secs(60);
+const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(60);
 
 /// The name of the connector of all these tasks.
 pub(super) const NAME: &str = "a";
@@ -119,7 +119,7 @@ impl Task {
     /// Waits for the task's end. Returns its trace if it has failed.
     pub(super) async fn ended(mut self) -> Option<String> {
         loop {
-            match tokio::time::timeout(PATIENCE, self.reported.recv()).await.unwrap().unwrap() {
+            match tokio::time::timeout(TIMEOUT, self.reported.recv()).await.unwrap().unwrap() {
                 Message::Event(Event::TaskStopped { .. }) => return None,
                 Message::Event(Event::TaskFailed { trace, .. }) => return Some(trace),
                 _ => {}

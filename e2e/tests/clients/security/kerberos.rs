@@ -20,7 +20,7 @@ const BROKER: &str = "kafka/localhost";
 const ALICE: &str = "app-Alice/laptop";
 /// Matches no mapping rule.
 const STRAY: &str = "stray/laptop";
-const REFUSED: &str = "SASL authentication error";
+const REJECTED: &str = "SASL authentication error";
 
 struct Site {
     realm: Realm,
@@ -142,10 +142,10 @@ sasl.kerberos.principal.to.local.rules=RULE:[2:$1@$0](app-.*@{REALM})s/app-(.*)@
         )
     }
 
-    fn kcat_is_refused(&self) -> Result<()> {
+    fn kcat_is_rejected(&self) -> Result<()> {
         wait::until("a refusal", Duration::from_secs(30), || {
             let error = self.kcat(&["-P", "-t", "orders"]).err().context("kcat is served")?;
-            ensure!(error.to_string().contains(REFUSED), error);
+            ensure!(error.to_string().contains(REJECTED), error);
             Ok(())
         })
     }
@@ -153,10 +153,10 @@ sasl.kerberos.principal.to.local.rules=RULE:[2:$1@$0](app-.*@{REALM})s/app-(.*)@
     /// The cached ticket uses the old key. The new key has a different encryption type.
     fn change_the_brokers_key(&self) -> Result<()> {
         self.realm.change_key(BROKER, "aes128-cts")?;
-        self.kcat_is_refused()?;
+        self.kcat_is_rejected()?;
         self.realm.kinit(ALICE)?;
         self.kcat(&["-P", "-t", "orders"])?;
         self.realm.kinit(STRAY)?;
-        self.kcat_is_refused()
+        self.kcat_is_rejected()
     }
 }

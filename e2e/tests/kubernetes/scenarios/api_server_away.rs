@@ -19,7 +19,7 @@ fn survives_api_server_outage_during_scaling_and_rolling_update() -> Result<()> 
         let brokers = &scenario.brokers;
         // After the outage, all nodes and pods briefly appear unready. That must not restart all
         // brokers together.
-        scenario.at_most_away(1);
+        scenario.at_most_offline(1);
         let (before, mut leaders) = (operator::pods()?, vec![operator::leader()?]);
         if cfg!(feature = "kubernetes-long") {
             scenario.step("3 to 5, in the middle of it without API server", || {

@@ -17,7 +17,7 @@ const WATCHED: Duration = Duration::from_secs(30);
 fn rolling_update_does_not_finalize_deleted_claim() -> Result<()> {
     operator::installed()?;
     Scenario::run("deleted-claim", 3, |scenario| {
-        scenario.at_most_away(1);
+        scenario.at_most_offline(1);
         let brokers = &scenario.brokers;
         let (before, uid) = (brokers.pods()?, scenario.claim(1).uid()?);
         let delete = ["delete", "pvc", "data-deleted-claim-1", "--wait=false"];

@@ -11,11 +11,11 @@ pub(super) fn emptied(
 ) -> Result<()> {
     let (admin, claim) = (scenario.admin(), scenario.claim(id));
     let (uid, before) = (claim.uid()?, admin.placement()?);
-    let folder = admin.data_folder(id)?;
+    let folder = admin.data_dir(id)?;
     happens()?;
     claim.until_other_than(&uid)?;
     scenario.brokers.wait_until_ready(3)?;
-    let now = admin.data_folder(id)?;
+    let now = admin.data_dir(id)?;
     ensure!(folder != now, "broker {id} still has the data folder {folder}");
     ensure!(before == admin.placement()?, "replicas are elsewhere than before: {before:?}");
     let left = admin.get(&format!("/safety/replicas?brokers={id}"))?;

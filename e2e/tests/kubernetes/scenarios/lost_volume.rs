@@ -26,7 +26,7 @@ const REPLACE: [&str; 1] = ["persistentVolumeClaimRetentionPolicy: {whenLost: Re
 fn a_volume_is_replaced_on_request_and_by_policy() -> Result<()> {
     operator::installed()?;
     Scenario::run("lost-volume", 3, |scenario| {
-        scenario.at_most_away(1);
+        scenario.at_most_offline(1);
         let brokers = &scenario.brokers;
         scenario.hurts(&brokers.pod_name(1), 1);
         let asks = || scenario.claim(1).ask_to_replace();
@@ -48,7 +48,7 @@ fn a_volume_is_replaced_on_request_and_by_policy() -> Result<()> {
 fn the_operator_dies_at_every_step_of_replacing_a_volume() -> Result<()> {
     operator::installed()?;
     Scenario::run("volume-operator", 3, |scenario| {
-        scenario.at_most_away(1);
+        scenario.at_most_offline(1);
         let fail_points = FailPoints::install()?;
         scenario.hurts(&scenario.brokers.pod_name(0), 1);
         let asks = || scenario.claim(0).ask_to_replace();

@@ -18,7 +18,7 @@ fn a_restart_of_all_stateful_sets_is_a_roll() -> Result<()> {
     operator::installed()?;
     Scenario::run(NAME, 3, |scenario| {
         let brokers = &scenario.brokers;
-        scenario.at_most_away(1);
+        scenario.at_most_offline(1);
         let before = brokers.pods()?;
         for pod in &before {
             // Brokers that restarted before the second request restart twice.

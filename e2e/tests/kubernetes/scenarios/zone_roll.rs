@@ -23,8 +23,8 @@ fn brokers_of_a_zone_roll_together() -> Result<()> {
         eprintln!("zones: {zones:?}");
         let of: BTreeSet<&String> = zones.values().collect();
         ensure!(zones.len() == BROKERS && of.len() == 3, "not in three zones: {zones:?}");
-        scenario.at_most_away(TOGETHER);
-        scenario.one_zone_away(zones.clone());
+        scenario.at_most_offline(TOGETHER);
+        scenario.one_zone_offline(zones.clone());
         let before = brokers.pods()?;
         for pod in &before {
             scenario.hurts(&pod.name, 1);

@@ -29,7 +29,7 @@ fn the_dashboard_is_fed_through_the_query_service() -> Result<()> {
     operator::installed()?;
     Namespace::run("dashboard", |namespace| {
         let folder = repository("examples/dashboard");
-        namespace.apply_folder(&folder)?;
+        namespace.apply_dir(&folder)?;
         namespace.apply(USER)?;
         namespace.wait_until_ready()?;
         app::wait_for_state(namespace, "shop", 2, TASKS)?;

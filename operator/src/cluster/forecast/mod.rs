@@ -61,7 +61,7 @@ pub(crate) async fn foresee(
     let login = (authority.as_ref(), access::is_tls(live.identity.as_ref()));
     let brokers = access::brokers((http, kafka), (&name, &namespace), parts, login);
     let asked = tokio::time::timeout(BROKERS_TIMEOUT, toll::ask(&change, &brokers)).await;
-    let toll = asked.unwrap_or_else(|_| toll::nobody_said(BROKERS_TIMEOUT));
+    let toll = asked.unwrap_or_else(|_| toll::none_reported(BROKERS_TIMEOUT));
     let set = wanted.run_time.changed_since(&run_time::read(&live).unwrap_or_default());
     let mut sentences = words::sentences(&change, &toll, edited);
     sentences.extend(words::at_run_time(&change, &set));

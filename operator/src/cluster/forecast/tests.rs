@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::change::Change;
-use super::toll::{Toll, ask, nobody_said};
+use super::toll::{Toll, ask, none_reported};
 use super::words::{sentences, stuck};
 use crate::safety::{
     Answer, Brokers, Done, Obstacle, Order, Question, ReplicasAnswer, RestartAnswer, SafetyFailure,
@@ -103,7 +103,7 @@ async fn restart_preview_names_fields_and_unavailable_topics() {
 fn reports_unknown_impact_when_brokers_do_not_respond() {
     let change =
         Change { adds: vec![3], removes: vec![1], restarts: vec![0], ..cluster_of_three() };
-    let toll = nobody_said(super::BROKERS_TIMEOUT);
+    let toll = none_reported(super::BROKERS_TIMEOUT);
     let said = sentences(&change, &toll, &[]);
     assert_eq!(said.len(), 4);
     assert!(said[0].ends_with("is not known: no response within 1 s"), "{}", said[0]);

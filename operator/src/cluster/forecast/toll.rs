@@ -39,7 +39,7 @@ pub(super) async fn ask(change: &Change, brokers: &impl Brokers) -> Toll {
 }
 
 /// Returns a result in which every query timed out.
-pub(super) fn nobody_said(within: Duration) -> Toll {
+pub(super) fn none_reported(within: Duration) -> Toll {
     let failure = SafetyFailure::Unknown(format!("no response within {} s", within.as_secs()));
     Toll {
         all: Some(Err(failure.clone())),

@@ -171,7 +171,7 @@ impl Identity {
     }
 
     /// Returns the identity for a new bootstrap by broker `id` alone, with an empty disk.
-    pub(crate) fn founded_anew_by(&self, id: i32) -> Self {
+    pub(crate) fn bootstrapped_again_by(&self, id: i32) -> Self {
         let noted = Noted {
             brokers: self.noted.brokers.clone(),
             replicated: self.noted.replicated,

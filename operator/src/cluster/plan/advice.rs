@@ -33,13 +33,13 @@ pub(super) fn elect(topics: &[String]) -> String {
 }
 
 /// Explains how to reset a single-broker cluster.
-pub(super) fn begin_anew(situation: &Situation, broker: &Seen) -> String {
+pub(super) fn start_over(situation: &Situation, broker: &Seen) -> String {
     let command = give_up(situation, broker);
     format!("to start over, without any topic or record: {command}")
 }
 
 /// Explains how to reset a multi-broker cluster.
-pub(super) fn begin_all_anew(situation: &Situation) -> String {
+pub(super) fn start_all_over(situation: &Situation) -> String {
     let identity = names::identity(&situation.name);
     format!(
         "to start over, without any topic or record: delete the Cluster, all its \

@@ -23,7 +23,7 @@ pub(super) fn held_by_pod(situation: &Situation) -> Concern {
     };
     let (claim, pod) = (names::volume(&situation.name, broker.id), situation.pod(broker.id));
     let another = if situation.is_alone() {
-        advice::begin_anew(situation, broker)
+        advice::start_over(situation, broker)
     } else {
         format!(
             "to fill an empty one from the other brokers: kubectl annotate pvc {claim} {REPLACE_VOLUME}=true"
@@ -43,7 +43,7 @@ pub(super) fn replace_gone(situation: &Situation, answers: &Answers) -> Concern 
     let gone = situation.staying().filter(|b| b.withheld);
     let step = |broker: &Seen| {
         let gate = if situation.is_alone() {
-            found_anew(situation, broker)
+            bootstrap_again(situation, broker)
         } else if broker.joins {
             fill_another(situation, answers, broker)
         } else {
@@ -55,14 +55,14 @@ pub(super) fn replace_gone(situation: &Situation, answers: &Answers) -> Concern 
 }
 
 /// Handles total data loss on the only broker.
-fn found_anew(situation: &Situation, broker: &Seen) -> Gate<Step> {
+fn bootstrap_again(situation: &Situation, broker: &Seen) -> Gate<Step> {
     let (id, claim) = (broker.id, names::volume(&situation.name, broker.id));
     if broker.given_up {
         let text = format!("broker {id} recreates the cluster with an empty volume");
         let empty = Action::Empty { id, claim_uid: String::new(), anew: true };
         return Ok(act(empty, Reason::ReplacingVolume, text));
     }
-    let anew = advice::begin_anew(situation, broker);
+    let anew = advice::start_over(situation, broker);
     let text = format!(
         "PersistentVolumeClaim {claim} was deleted, and with it the cluster's metadata: restore it, or, {anew}"
     );
@@ -71,7 +71,7 @@ fn found_anew(situation: &Situation, broker: &Seen) -> Gate<Step> {
 
 /// Recreates the claim, to be filled from the other brokers.
 fn fill_another(situation: &Situation, answers: &Answers, broker: &Seen) -> Gate<Step> {
-    match emptying::may_be_made_anew(situation, answers, broker) {
+    match emptying::may_be_recreated(situation, answers, broker) {
         Ok(()) => replace::begin_without_claim(situation, answers, broker),
         Err(Step::Wait(verdict)) if verdict.reason() == Reason::SafetyUnknown => {
             let claim = names::volume(&situation.name, broker.id);
@@ -80,7 +80,7 @@ fn fill_another(situation: &Situation, answers: &Answers, broker: &Seen) -> Gate
                 verdict.message()
             );
             if is_most_of_the_quorum_gone(situation) {
-                text = format!("{text}; or, {}", advice::begin_all_anew(situation));
+                text = format!("{text}; or, {}", advice::start_all_over(situation));
             }
             Err(wait(Reason::SafetyUnknown, text))
         }
@@ -116,7 +116,7 @@ fn have_join(situation: &Situation, answers: &Answers, broker: &Seen) -> Gate<St
         }
         _ => {}
     }
-    let anew = advice::begin_all_anew(situation);
+    let anew = advice::start_all_over(situation);
     let text = format!(
         "PersistentVolumeClaim {claim} was deleted, and with it the only voter of the metadata \
          quorum: restore it, or, {anew}"
@@ -131,9 +131,9 @@ pub(super) fn perhaps_empty(situation: &Situation, broker: &Seen) -> Option<Stri
         return None;
     }
     let anew = if situation.is_alone() {
-        advice::begin_anew(situation, broker)
+        advice::start_over(situation, broker)
     } else if situation.founded {
-        advice::begin_all_anew(situation)
+        advice::start_all_over(situation)
     } else {
         return None;
     };

@@ -70,7 +70,7 @@ pub(super) fn may_be_emptied(
                 Reason::ReplaceBlocked,
                 format!(
                     "{text}: no other broker has its data; {}",
-                    advice::begin_anew(situation, broker)
+                    advice::start_over(situation, broker)
                 ),
             ))),
         };
@@ -90,7 +90,7 @@ pub(super) fn may_be_emptied(
 
 /// Checks that a missing volume may be recreated empty, since its unreplicated data might still be
 /// restored.
-pub(super) fn may_be_made_anew(situation: &Situation, answers: &Answers, broker: &Seen) -> Gate {
+pub(super) fn may_be_recreated(situation: &Situation, answers: &Answers, broker: &Seen) -> Gate {
     if broker.given_up {
         return Ok(());
     }

@@ -10,7 +10,7 @@ use crate::safety::MovesAnswer;
 const MAX_TOPICS: usize = 20;
 
 /// Time allowed for moves to start.
-const PATIENCE_SECONDS: i64 = 120;
+const TIMEOUT_SECONDS: i64 = 120;
 
 /// Updates the scaling status from a progress response.
 pub(super) fn note(scaling: &Scaling, moves: &MovesAnswer, now: Timestamp) -> Scaling {
@@ -59,7 +59,7 @@ fn is_held_up(scaling: &Scaling, allowed: Allowed, now: Timestamp) -> bool {
     let (Some(left), Some(start)) = (scaling.bytes_left, &scaling.start_time) else { return false };
     let elapsed = now.duration_since(start.0).as_secs();
     // A moving partition counts in full until it completes.
-    let expected = allowed.seconds(left).unwrap_or(0).max(PATIENCE_SECONDS);
+    let expected = allowed.seconds(left).unwrap_or(0).max(TIMEOUT_SECONDS);
     left > 0 && scaling.bytes_total <= Some(left) && elapsed > expected + expected / 2
 }
 

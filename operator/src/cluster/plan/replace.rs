@@ -62,7 +62,7 @@ pub(super) fn lost(situation: &Situation, broker: &Seen) -> Option<String> {
     }
     let claim = names::volume(&situation.name, broker.id);
     if situation.is_alone() {
-        let anew = advice::begin_anew(situation, broker);
+        let anew = advice::start_over(situation, broker);
         return Some(format!(
             "the volume of PersistentVolumeClaim {claim} does not exist any more, and with it the cluster's metadata; restore it, or, {anew}"
         ));

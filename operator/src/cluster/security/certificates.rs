@@ -45,7 +45,7 @@ pub(crate) async fn keep_certificates(
     }
     let old = keystore::read(ctx, cluster).await?;
     if kept.authority.is_none()
-        && let Some(conflict) = of_somebody_else(ctx, cluster, old.as_ref()).await?
+        && let Some(conflict) = of_another_owner(ctx, cluster, old.as_ref()).await?
     {
         (kept.problem, kept.are_missing) = (Some(conflict), cluster.security.stage != Stage::OPEN);
         return Ok(kept);
@@ -63,7 +63,7 @@ pub(crate) async fn keep_certificates(
 }
 
 /// Returns a conflict if a foreign object has a name that the cluster needs.
-async fn of_somebody_else(
+async fn of_another_owner(
     ctx: &Context,
     cluster: &Protected,
     keystore: Option<&Secret>,

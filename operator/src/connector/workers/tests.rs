@@ -57,15 +57,15 @@ fn a_connector_that_is_created_again_does_not_find_the_old_config() {
 
 #[test]
 fn only_its_owner_uses_or_changes_a_connect() {
-    let mut of_nobody = made();
-    of_nobody.metadata.owner_references = None;
+    let mut unowned = made();
+    unowned.metadata.owner_references = None;
     let guest = connector("in", "v", json!({"connectRef": {"name": "out-workers"}}));
     for (object, connect, reason) in [
         (with_workers("u", 1), made(), None),
-        (with_workers("u", 2), of_nobody.clone(), Some(Reason::Conflict)),
+        (with_workers("u", 2), unowned.clone(), Some(Reason::Conflict)),
         (with_workers("later", 2), made(), Some(Reason::ConnectNotReady)),
         (guest.clone(), made(), Some(Reason::Conflict)),
-        (guest, of_nobody, None),
+        (guest, unowned, None),
     ] {
         assert_eq!(refusal(&object, &connect).map(|verdict| verdict.reason()), reason);
         assert_eq!(next(&object, Some(&connect)), None);

@@ -41,9 +41,9 @@ impl AppLibrary for Library {
         spec: &'a Value,
         keeps_state: bool,
     ) -> BoxFuture<'a, Result<Vec<AppProblem>, ClientError>> {
-        let is_refused = version(spec) == "uneven" || (version(spec) == "wider" && keeps_state);
+        let is_rejected = version(spec) == "uneven" || (version(spec) == "wider" && keeps_state);
         let problem = AppProblem { path: "pipelines".into(), message: "partitions".into() };
-        Box::pin(std::future::ready(Ok(Vec::from_iter(is_refused.then_some(problem)))))
+        Box::pin(std::future::ready(Ok(Vec::from_iter(is_rejected.then_some(problem)))))
     }
 
     fn reset<'a>(

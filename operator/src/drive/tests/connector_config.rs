@@ -39,7 +39,7 @@ async fn keeps_user_created_connector_while_worker_rejects_config() {
     let (api, worker, ctx) = api_with_worker().await;
     let made = json!({"connector.class": "FileStreamSource", "file": "a"});
     worker.put("in", made.clone());
-    let config = json!({"file": crate::testing::REFUSED});
+    let config = json!({"file": crate::testing::REJECTED});
     let spec =
         json!({"connectRef": {"name": "demo"}, "class": "FileStreamSource", "config": config});
     api.put(&path::<Connector>("in"), object("Connector", "in", spec));

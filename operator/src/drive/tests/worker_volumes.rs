@@ -73,7 +73,7 @@ fn deleted(api: &FakeApi) -> Vec<String> {
     writes.filter_map(|write| Some(write.strip_prefix("DELETE ")?.to_owned())).collect()
 }
 
-async fn is_made_anew<K: Workers>() {
+async fn is_recreated<K: Workers>() {
     for storage in [
         json!({"size": "1Gi", "storageClassName": "fast"}),
         json!({"size": "1Gi"}),
@@ -104,8 +104,8 @@ async fn is_made_anew<K: Workers>() {
 
 #[tokio::test]
 async fn recreates_unbound_claim_from_spec() {
-    is_made_anew::<Connect>().await;
-    is_made_anew::<StreamsApp>().await;
+    is_recreated::<Connect>().await;
+    is_recreated::<StreamsApp>().await;
 }
 
 async fn stays<K: Workers>() {

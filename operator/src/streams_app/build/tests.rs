@@ -194,8 +194,8 @@ fn an_image_with_its_own_topology_is_not_compiled_and_another_one_stops_all_work
                 serde_json::json!({"clusterRef": {"name": "demo"}, "replicas": 2, "image": image});
         })
     };
-    let refuse_all = |_: &_| vec![AppProblem { path: "sources".into(), message: "none".into() }];
-    let built = build(&validate(&own("own:1"), &live(Topics::There), "v:1", refuse_all).unwrap());
+    let reject_all = |_: &_| vec![AppProblem { path: "sources".into(), message: "none".into() }];
+    let built = build(&validate(&own("own:1"), &live(Topics::There), "v:1", reject_all).unwrap());
     assert!(built.query_service.is_some());
     let worker = built.set.spec.unwrap().template.spec.unwrap().containers.remove(0);
     assert_eq!(worker.image.as_deref(), Some("own:1"));

@@ -10,7 +10,7 @@ use kube::ResourceExt as _;
 use super::Kind;
 use crate::api::{self, ApiFailure};
 use crate::context::Context;
-use crate::user::files::{FOLDER, OPTIONAL_WORKER_FILE, WORKER_FILE};
+use crate::user::files::{DIR, OPTIONAL_WORKER_FILE, WORKER_FILE};
 use crate::verdict::Verdict;
 use crate::workload::{PodPlan, mount, variable};
 
@@ -63,10 +63,10 @@ impl Login {
         };
         let volume = Volume { name: VOLUME.to_owned(), secret: Some(source), ..Default::default() };
         pod.volumes.push(volume);
-        pod.mounts.push(mount(VOLUME, FOLDER, true));
+        pod.mounts.push(mount(VOLUME, DIR, true));
         pod.args.push(file_flag(self.is_optional));
         // For the commands that `kubectl exec` runs.
-        pod.env.push(variable("VLTAVA_COMMAND_CONFIG", &format!("{FOLDER}/{WORKER_FILE}")));
+        pod.env.push(variable("VLTAVA_COMMAND_CONFIG", &format!("{DIR}/{WORKER_FILE}")));
         pod.env.push(variable("VLTAVA_BOOTSTRAP", &self.bootstrap));
         pod.extra_labels.insert(USER_LABEL.to_owned(), self.user.clone());
         pod.last_words = true;
@@ -76,7 +76,7 @@ impl Login {
 /// Returns the flag that selects a worker's credentials and whether its REST API accepts plaintext.
 pub(super) fn file_flag(is_optional: bool) -> String {
     let file = if is_optional { OPTIONAL_WORKER_FILE } else { WORKER_FILE };
-    format!("{FLAG}={FOLDER}/{file}")
+    format!("{FLAG}={DIR}/{file}")
 }
 
 fn flag<'a>(pod: &'a PodSpec, name: &str) -> Option<&'a str> {

@@ -55,7 +55,7 @@ struct Record {
     /// Number of times this instance has become leader.
     term: u64,
     /// Whether the join was rejected and has not been retried.
-    is_refused: bool,
+    is_rejected: bool,
 }
 
 impl Election {
@@ -105,7 +105,7 @@ impl Election {
 
     /// Retries a rejected join.
     pub(super) fn try_again(&self) {
-        if std::mem::take(&mut self.participant.record.lock().is_refused) {
+        if std::mem::take(&mut self.participant.record.lock().is_rejected) {
             self.member.rejoin();
         }
     }
@@ -179,7 +179,7 @@ impl GroupProtocol for Participant {
     }
 
     fn failed(&self, error: GroupError) {
-        self.record.lock().is_refused = true;
+        self.record.lock().is_rejected = true;
         let code = match &error {
             GroupError::Refused { error, .. } => Some(error.code),
             GroupError::Client { error, .. } => error.code(),

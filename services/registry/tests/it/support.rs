@@ -7,7 +7,7 @@ use broker_testing::TestBroker;
 use registry::{Registry, RegistryConfig, RegistryHandle};
 use serde_json::{Value, json};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(crate) struct Cluster {
     pub(crate) broker: TestBroker,
@@ -74,6 +74,6 @@ impl Api {
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
         };
-        tokio::time::timeout(PATIENCE, wait).await.expect(line);
+        tokio::time::timeout(TIMEOUT, wait).await.expect(line);
     }
 }

@@ -11,7 +11,7 @@ use tokio::sync::OwnedSemaphorePermit;
 
 use super::{Format, Turn};
 use crate::error::{Code, Refusal};
-use crate::http::{Call, take_room};
+use crate::http::{Call, reserve_space};
 use crate::json_text::{compact, with_least_escapes};
 use crate::schemas::Schema;
 
@@ -73,7 +73,7 @@ impl<'c, 'a> Encoder<'c, 'a> {
         self.left = self.left.saturating_sub(out.len());
         encoded.map_err(|why| Code::Conversion.with(why))?;
         if out.len() > json.len() {
-            let more = take_room(app, out.len() - json.len())?;
+            let more = reserve_space(app, out.len() - json.len())?;
             match &mut self.room {
                 Some(room) => room.merge(more),
                 None => self.room = Some(more),

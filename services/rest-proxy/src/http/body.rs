@@ -17,7 +17,7 @@ use crate::error::{Code, Refusal};
 const MAX_SMALL_BYTES: usize = 1 << 20;
 
 /// Reserves request memory until the permit is dropped.
-pub(crate) fn take_room(app: &App, bytes: usize) -> Result<OwnedSemaphorePermit, Refusal> {
+pub(crate) fn reserve_space(app: &App, bytes: usize) -> Result<OwnedSemaphorePermit, Refusal> {
     let permit = Arc::clone(&app.room).try_acquire_many_owned(bytes.try_into().unwrap_or(u32::MAX));
     permit.map_err(|_| {
         Code::TooMany.with("requests.buffer.bytes is exhausted by other requests; try again")
@@ -32,7 +32,7 @@ pub(crate) struct Received {
 
 impl Received {
     pub(crate) async fn new(app: &App, body: Body, limit: usize) -> Result<Received, Refusal> {
-        let (mut chunks, mut room) = (body.into_data_stream(), take_room(app, 0)?);
+        let (mut chunks, mut room) = (body.into_data_stream(), reserve_space(app, 0)?);
         // Avoid a copy in the common single-chunk case.
         let (mut first, mut joined) = (Bytes::new(), BytesMut::new());
         while let Some(chunk) = chunks.next().await {
@@ -41,7 +41,7 @@ impl Received {
             if before + chunk.len() > limit {
                 return Err(Code::TooLarge.with(format!("the body has more than {limit} bytes")));
             }
-            room.merge(take_room(app, chunk.len())?);
+            room.merge(reserve_space(app, chunk.len())?);
             if before == 0 {
                 first = chunk;
             } else {

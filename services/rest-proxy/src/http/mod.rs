@@ -17,7 +17,7 @@ use axum::routing::get;
 use serde_json::Value;
 use tokio::time::{Instant, timeout};
 
-pub(crate) use self::body::{Received, Small, parse, take_room};
+pub(crate) use self::body::{Received, Small, parse, reserve_space};
 pub(crate) use self::call::{Call, segment};
 pub(crate) use self::scalars::{AtMost, Lenient, Time};
 use crate::app::App;

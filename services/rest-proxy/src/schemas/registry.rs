@@ -15,7 +15,7 @@ use crate::ProxyConfig;
 use crate::settings::{Keys, Security};
 
 const URL: &str = "schema.registry.url";
-const PATIENCE: Patience = Patience {
+const TIMEOUT: Patience = Patience {
     connect_timeout: Duration::from_secs(3),
     read_timeout: Duration::from_secs(10),
     retries: 1,
@@ -123,7 +123,7 @@ impl Registry {
         });
         let trust =
             trust_store(&self.trust).map_err(|why| RegistryError::Unusable(why.to_string()))?;
-        RegistryClient::new(endpoints.collect(), trust, PATIENCE, schema_type)
+        RegistryClient::new(endpoints.collect(), trust, TIMEOUT, schema_type)
     }
 }
 

@@ -12,7 +12,7 @@ const NULL: &str = "null is written as no key or no value, also with a schema";
 const OWN_NAME: &str = "all callers would share it";
 
 /// Each entry has a key, its no-op values and the reason for rejecting other values.
-const REFUSED: [(&str, &[&str], &str); 18] = [
+const REJECTED: [(&str, &[&str], &str); 18] = [
     ("authentication.method", &["none"], LOGINS),
     ("ssl.client.auth", &["false", "none"], LOGINS),
     ("ssl.client.authentication", &["none"], LOGINS),
@@ -39,7 +39,7 @@ pub(super) fn check(properties: &Properties) -> Result<(), SettingsError> {
         let of_one =
             ["producer.", "consumer.", "admin."].iter().find_map(|it| key.strip_prefix(it));
         let bare = of_one.or(key.strip_prefix("client.")).unwrap_or(key);
-        let found = REFUSED
+        let found = REJECTED
             .iter()
             .find(|(name, harmless, _)| *name == bare && !harmless.contains(&&*value));
         let why = match found {

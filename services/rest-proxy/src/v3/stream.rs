@@ -14,7 +14,7 @@ use super::records::send;
 use super::reports::Pending;
 use super::resource::Cluster;
 use crate::error::{Code, Refusal};
-use crate::http::{Answer, parse, respond, take_room};
+use crate::http::{Answer, parse, reserve_space, respond};
 use crate::json_text::{NoObject, Splitter};
 use crate::produce::Sent;
 
@@ -25,7 +25,7 @@ const MAX_GROUPS: usize = 16;
 
 pub(super) async fn produce(cluster: Cluster, body: Body) -> Answer {
     let (cluster, chunks) = (Arc::new(cluster), body.into_data_stream());
-    let (room, running) = (take_room(&cluster.app, 0)?, cluster.app.streams.token());
+    let (room, running) = (reserve_space(&cluster.app, 0)?, cluster.app.streams.token());
     let mut reader = Reader {
         cluster: Arc::clone(&cluster),
         chunks,
@@ -117,7 +117,7 @@ impl Reader {
             })? {
                 Some(chunk) => {
                     let chunk = chunk.map_err(|why| Code::BadRequest.with(why))?;
-                    self.room.merge(take_room(app, chunk.len())?);
+                    self.room.merge(reserve_space(app, chunk.len())?);
                     self.buffer.extend_from_slice(&chunk);
                 }
                 None if self.splitter.is_inside_object() => {

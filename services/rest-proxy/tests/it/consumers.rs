@@ -7,7 +7,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::support::{Api, PATIENCE, column, records, start};
+use crate::support::{Api, TIMEOUT, column, records, start};
 
 fn first_partition() -> Value {
     json!({ "partitions": [{ "topic": "t", "partition": 0 }] })
@@ -44,7 +44,7 @@ async fn unsent_records_are_not_committed() {
     let request =
         format!("GET {instance}/records?timeout=60000 HTTP/1.1\r\nHost: localhost\r\n\r\n");
     socket.write_all(request.as_bytes()).await.unwrap();
-    timeout(PATIENCE, socket.read_u8()).await.unwrap().unwrap();
+    timeout(TIMEOUT, socket.read_u8()).await.unwrap().unwrap();
     drop(socket);
     assert_eq!(commit(&api, &instance).await, 3);
     assert_eq!(column(&api.read(&instance, 1).await, "offset"), json!([3]));

@@ -8,7 +8,7 @@ use broker_testing::certificates::properties;
 use serde_json::json;
 use tokio::time::timeout;
 
-use crate::support::{PATIENCE, records, start};
+use crate::support::{TIMEOUT, records, start};
 
 #[tokio::test]
 async fn auto_committing_instances_read_each_record_once() {
@@ -22,7 +22,7 @@ async fn auto_committing_instances_read_each_record_once() {
     let cluster = api.cluster().await;
     api.create_topic("t", 2).await;
     let (mut written, mut read, mut readers) = (0, Vec::new(), BTreeSet::new());
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     for names in [&["a"][..], &["a", "b"]] {
         let new = names[names.len() - 1];
         api.ok("POST /consumers/g", json!({ "name": new, "format": "json" })).await;
@@ -58,7 +58,7 @@ async fn auto_committing_instances_read_each_record_once() {
     }
     read.sort_unstable();
     assert_eq!(read, (0..written).collect::<Vec<_>>());
-    timeout(PATIENCE, proxy.shutdown()).await.unwrap();
+    timeout(TIMEOUT, proxy.shutdown()).await.unwrap();
     let (_proxy, api) = start(&broker.bootstrap(), properties(&[])).await;
     let group =
         api.until(&format!("{cluster}/consumer-groups/g"), |it| it["state"] == "EMPTY").await;

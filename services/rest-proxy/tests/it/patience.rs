@@ -4,12 +4,12 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::support::{Api, PATIENCE};
+use crate::support::{Api, TIMEOUT};
 
 impl Api {
     /// Sends a request until it has the status 200.
     pub(crate) async fn until_done(&self, request: &str, body: &Value) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         while let (201.., answer) = self.send(request, body.clone()).await {
             assert!(Instant::now() < deadline, "{request}: {answer}");
             tokio::time::sleep(Duration::from_millis(20)).await;

@@ -4,7 +4,7 @@ use broker_testing::TestBroker;
 use broker_testing::certificates::properties;
 use serde_json::{Value, json};
 
-use crate::support::{PATIENCE, column, records, start};
+use crate::support::{TIMEOUT, column, records, start};
 
 #[tokio::test]
 async fn v2_writes_all_records_or_reports_error() {
@@ -87,7 +87,7 @@ async fn each_entry_of_a_batch_has_its_outcome() {
         (client::Consumer::new(&client, Default::default()), client::TopicPartition::new("t", 0));
     consumer.assign(vec![id.clone()]);
     consumer.seek(&id, 0).unwrap();
-    let first = consumer.poll(PATIENCE).await.unwrap().remove(0);
+    let first = consumer.poll(TIMEOUT).await.unwrap().remove(0);
     assert_eq!(
         (first.timestamp_ms, first.headers),
         (1_769_860_800_500, vec![("h".into(), Some("1".into()))])

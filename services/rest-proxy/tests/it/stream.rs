@@ -7,7 +7,7 @@ use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::support::{PATIENCE, start};
+use crate::support::{TIMEOUT, start};
 
 #[tokio::test]
 async fn stream_responds_incrementally_and_ends_on_shutdown() {
@@ -17,7 +17,7 @@ async fn stream_responds_incrementally_and_ends_on_shutdown() {
     let (reader, mut writer) = TcpStream::connect(proxy.addr()).await.unwrap().into_split();
     let mut lines = BufReader::new(reader).lines();
     let mut next = async || loop {
-        let line = timeout(PATIENCE, lines.next_line()).await.unwrap().unwrap().unwrap();
+        let line = timeout(TIMEOUT, lines.next_line()).await.unwrap().unwrap().unwrap();
         if line.starts_with('{') {
             return serde_json::from_str::<Value>(&line).unwrap();
         }
@@ -36,6 +36,6 @@ async fn stream_responds_incrementally_and_ends_on_shutdown() {
     for offset in 1..=1200 {
         assert_eq!(next().await["offset"], offset);
     }
-    timeout(PATIENCE, proxy.shutdown()).await.unwrap();
+    timeout(TIMEOUT, proxy.shutdown()).await.unwrap();
     assert_eq!(next().await["error_code"], 503);
 }

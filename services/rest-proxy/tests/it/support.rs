@@ -6,7 +6,7 @@ use broker_testing::certificates::Properties;
 use rest_proxy::{ProxyConfig, ProxyHandle, RestProxy};
 use serde_json::{Value, json};
 
-pub(crate) const PATIENCE: Duration = Duration::from_secs(90);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(90);
 
 pub(crate) async fn start(bootstrap: &str, properties: Properties) -> (ProxyHandle, Api) {
     let mut config = ProxyConfig::default();
@@ -47,7 +47,7 @@ impl Api {
         if let Some((user, password)) = self.login {
             request = request.basic_auth(user, Some(password));
         }
-        let response = request.timeout(PATIENCE).body(body).send().await?;
+        let response = request.timeout(TIMEOUT).body(body).send().await?;
         let (status, text) = (response.status().as_u16(), response.text().await?);
         Ok((status, serde_json::from_str(&text).unwrap_or(text.into())))
     }
@@ -78,7 +78,7 @@ impl Api {
 
     /// Polls until the response satisfies `wanted`.
     pub(crate) async fn until(&self, path: &str, wanted: impl Fn(&Value) -> bool) -> Value {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let (_, answer) = self.send(&format!("GET {path}"), Value::Null).await;
             if wanted(&answer) {

@@ -3,7 +3,7 @@
 
 use super::proxy::{Kill, Moment, Process, Proxy};
 use super::step::Step;
-use super::{PATIENCE, PAUSE};
+use super::{PAUSE, TIMEOUT};
 use crate::crash::spawn_example;
 use crate::support::{Cluster, word_count, words};
 use client::{
@@ -91,5 +91,5 @@ async fn crash_compact_and_restore() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn counts_are_exact_when_the_changelog_is_compacted_between_a_crash_and_the_restoration() {
-    timeout(PATIENCE, crash_compact_and_restore()).await.unwrap();
+    timeout(TIMEOUT, crash_compact_and_restore()).await.unwrap();
 }

@@ -22,7 +22,7 @@ use tokio::time::{sleep, timeout};
 const APP: &str = "shop";
 const REPARTITION: &str = "shop-by-page-repartition";
 /// Timeout per worker run, allowing for a session and a transaction timeout.
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 const PAUSE: Duration = Duration::from_millis(50);
 
 struct Run {
@@ -126,11 +126,11 @@ async fn survives_a_kill_at_every_step(guarantee: Guarantee) {
         for (life, at) in points.into_iter().enumerate() {
             // A task claims its changelogs only once.
             let spared = if at.0 == Step::Claims { 0 } else { rng.usize(..3) };
-            let killed_at = timeout(PATIENCE, run.live(Kill { at, spared })).await;
+            let killed_at = timeout(TIMEOUT, run.live(Kill { at, spared })).await;
             assert_eq!(killed_at, Ok(at), "round {round}");
-            timeout(PATIENCE, run.hurt(round, life, &mut rng)).await.expect("the broker restarts");
+            timeout(TIMEOUT, run.hurt(round, life, &mut rng)).await.expect("the broker restarts");
         }
-        timeout(PATIENCE, run.finish()).await.expect("the last worker commits all input");
+        timeout(TIMEOUT, run.finish()).await.expect("the last worker commits all input");
     }
 }
 

@@ -548,7 +548,7 @@ impl World {
 
     /// A machine never comes back: somebody else votes in its place, if there is anybody. In a
     /// hurry the administrator may ask for the wrong one to be removed first.
-    pub(super) fn loses_for_good(&mut self, machine: usize) {
+    pub(super) fn loses_permanently(&mut self, machine: usize) {
         self.say(|| format!("{machine} is permanently lost"));
         self.lose_messages_of(machine);
         self.voters.retain(|voter| *voter != machine);

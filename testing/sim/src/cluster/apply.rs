@@ -185,7 +185,7 @@ impl World {
         if late {
             self.remove_what_leaves(machine, image)?;
         }
-        self.folders_are_their_own(machine);
+        self.dirs_are_their_own(machine);
         self.forget_deleted(machine, image);
         Ok(())
     }
@@ -284,7 +284,7 @@ impl World {
         }
         let of = (topic, key, &*topic_id);
         let opened = open(process, machine as i32, of, (rules, config), partition, clocks);
-        disk.mend_sync();
+        disk.repair_sync();
         match opened {
             Ok(hosted) => {
                 self.opened(machine, key, hosted);

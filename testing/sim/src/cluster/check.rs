@@ -80,7 +80,7 @@ impl Checker {
         let epoch = replica.assignment().leader_epoch;
         let start = replica.log().start_offset();
         of.has_sequences = !hosted.is_offsets();
-        of.is_made_anew = &*hosted.topic == CHURN_TOPIC;
+        of.is_recreated = &*hosted.topic == CHURN_TOPIC;
         if start > of.end.max(mark) {
             return Err(format!(
                 "{machine}, epoch {epoch}: {topic}-{index} starts at {start}, and {mark} is committed"
@@ -108,7 +108,7 @@ impl Checker {
         let of = self.partitions.entry(key).or_default();
         let other = *of.epochs.entry(epoch).or_insert(machine);
         let anew = self.elections.unclean_up_to(&key, epoch);
-        let anew = anew.map_or(Ok(()), |unclean| of.begin_anew(hosted, unclean));
+        let anew = anew.map_or(Ok(()), |unclean| of.start_over(hosted, unclean));
         let mut checked = anew.and_then(|()| of.is_in(hosted, epoch));
         if other != machine {
             checked = Err(format!("epoch {epoch} has two leaders, {other} and {machine}"));
@@ -398,7 +398,7 @@ impl World {
     }
 
     /// Every replica that is open has its folder, and the folder says so.
-    pub(super) fn folders_are_their_own(&mut self, machine: usize) {
+    pub(super) fn dirs_are_their_own(&mut self, machine: usize) {
         let of = &self.machines[machine];
         let Some(process) = of.process.as_ref().filter(|_| self.plan.churns) else { return };
         let Ok(folders) = of.disk.look(|| process.log_dir.folders()) else { return };
@@ -419,7 +419,7 @@ impl World {
 
     /// At the end only what is there has a folder of its own; of what was deleted while a broker
     /// was up nothing is left, and what was deleted while it was down is out of the way.
-    pub(super) fn folders_lack(&self) -> Option<String> {
+    pub(super) fn dirs_lack(&self) -> Option<String> {
         let image = self.checker.metadata.newest()?;
         let by_name = self.has(Mistake::FoldersByName);
         self.machines.iter().filter(|_| self.plan.churns).find_map(|machine| {

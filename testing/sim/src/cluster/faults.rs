@@ -64,7 +64,7 @@ pub(super) fn can_be_read(machine: &Machine) -> bool {
             || process.offline.values().any(|of| *of == Offline::Unreadable)
             || process.partitions.values().any(|hosted| hosted.read_failed.get())
     };
-    !machine.disk.refuses_reads() && !machine.process.as_ref().is_some_and(withdraws)
+    !machine.disk.rejects_reads() && !machine.process.as_ref().is_some_and(withdraws)
 }
 
 /// Partitions of which a checkpoint says that they have durable records.
@@ -164,8 +164,8 @@ impl World {
             Fault::Clock => self.jump(victim),
             Fault::LostDisk => self.lose_disk(),
             Fault::OldDisk => self.old_disk(),
-            Fault::EmptiedFolder => self.empty_folder(victim),
-            Fault::RemovedFolders => self.remove_folders(victim),
+            Fault::EmptiedFolder => self.empty_dir(victim),
+            Fault::RemovedFolders => self.remove_dirs(victim),
             Fault::FailedReads => self.fail_reads(victim),
             Fault::FullDisk => self.fill_disk(victim),
             Fault::FailedSync => self.fail_sync(victim),
@@ -381,7 +381,7 @@ impl World {
 
     /// Somebody empties the folder of the metadata of a broker that is down. It must not start: the
     /// disk still has the name under which it has voted.
-    pub(super) fn empty_folder(&mut self, victim: usize) {
+    pub(super) fn empty_dir(&mut self, victim: usize) {
         if !self.is_spare(victim) {
             return;
         }
@@ -429,7 +429,7 @@ impl World {
 
     /// Somebody removes one partition's folder of a broker that is down, or all of them. Those that
     /// no checkpoint speaks of stay: nobody could know that they were there.
-    pub(super) fn remove_folders(&mut self, victim: usize) {
+    pub(super) fn remove_dirs(&mut self, victim: usize) {
         if !self.is_spare(victim) {
             return;
         }

@@ -32,7 +32,7 @@ pub(super) struct History {
     pub(super) has_sequences: bool,
     /// Of a topic that may have had a predecessor, whose transactional producers go on with their
     /// numbers.
-    pub(super) is_made_anew: bool,
+    pub(super) is_recreated: bool,
     /// The next sequence of each producer in each epoch, and where its last batch is.
     sequences: BTreeMap<(i64, i16), (i32, i64)>,
     /// What members were told is committed, and the epoch that this was in or after.
@@ -124,8 +124,8 @@ impl History {
         let (next, last) = known.unwrap_or_default();
         // A replica that has never had a producer's records, because they were deleted or lost,
         // takes any sequence (KIP-360).
-        let goes_on = self.has_lost() || (self.is_made_anew && header.is_transactional());
-        let unknown = last < start || (known.is_none() && goes_on);
+        let continues = self.has_lost() || (self.is_recreated && header.is_transactional());
+        let unknown = last < start || (known.is_none() && continues);
         if got == next || unknown {
             return Ok(());
         }
@@ -151,7 +151,7 @@ impl History {
 
     /// The leader of an unclean election begins: what it has is what there is, and the rest of what
     /// was committed is lost.
-    pub(super) fn begin_anew(&mut self, hosted: &Hosted, unclean_epoch: i32) -> Result<(), String> {
+    pub(super) fn start_over(&mut self, hosted: &Hosted, unclean_epoch: i32) -> Result<(), String> {
         if unclean_epoch <= self.unclean_epoch {
             return Ok(());
         }

@@ -198,7 +198,7 @@ impl Machine {
             self.disk.break_sync();
         }
         let quorum = self.open_quorum(now, plan, (started_with, bug), disk);
-        self.disk.mend_sync();
+        self.disk.repair_sync();
         let quorum = quorum?;
         let image = Arc::clone(quorum.image());
         self.published = image.offset();

@@ -56,7 +56,7 @@ impl Producer {
     }
 
     /// What it has not been told of may be there or not; from here on it is another producer.
-    fn begin_anew(&mut self) {
+    fn start_over(&mut self) {
         (self.id, self.asked) = (None, None);
         for lane in &mut self.lanes {
             let Lane { topic_id, after_healing, .. } = *lane;
@@ -206,7 +206,7 @@ impl World {
                     (lane.acknowledged, lane.acknowledged_at) = (sequence + 1, base);
                 }
                 if again {
-                    producer.begin_anew();
+                    producer.start_over();
                 }
                 self.say(|| {
                     format!(
@@ -224,7 +224,7 @@ impl World {
                     || went_back
                     || self.checker.has_lost(&key) =>
             {
-                producer.begin_anew();
+                producer.start_over();
                 self.say(|| format!("client {client} continues as another producer"));
                 Ok(())
             }

@@ -20,7 +20,7 @@ impl World {
     /// What is not as it should be at the end, if anything.
     pub(super) fn open_ends(&self) -> Option<String> {
         self.machines_lack()
-            .or_else(|| self.folders_lack())
+            .or_else(|| self.dirs_lack())
             .or_else(|| self.metadata_lacks())
             .or_else(|| self.partitions_lack())
             .or_else(|| self.clients_lack())
@@ -300,7 +300,7 @@ impl World {
                 if self.plan.absence == Absence::Straggler {
                     self.at(STRAGGLER_MS, Event::Straggler(machine));
                 } else {
-                    self.loses_for_good(machine);
+                    self.loses_permanently(machine);
                 }
             } else {
                 self.at(1, Event::Start(machine));

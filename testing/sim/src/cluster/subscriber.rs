@@ -434,7 +434,7 @@ impl Subscriber {
     /// Takes a refusal; whether another may be the coordinator.
     pub(super) fn refused(&mut self, code: ErrorCode) -> bool {
         if self.classic.is_some() {
-            return self.refused_classic(code);
+            return self.rejected_classic(code);
         }
         match code {
             ErrorCode::UNKNOWN_MEMBER_ID
@@ -510,7 +510,7 @@ impl Subscriber {
     }
 
     /// As [`Subscriber::refused`].
-    pub(super) fn refused_classic(&mut self, code: ErrorCode) -> bool {
+    pub(super) fn rejected_classic(&mut self, code: ErrorCode) -> bool {
         match code {
             ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::GROUP_ID_NOT_FOUND => {
                 self.give_up();

@@ -183,7 +183,7 @@ impl World {
         let dies = !healed && self.random.u8(..150) == 0;
         let Kind::Transactor(of) = &mut self.clients[client].kind else { return };
         if dies {
-            of.begin_anew();
+            of.start_over();
             self.say(|| format!("client {client} has forgotten its transaction"));
             return;
         }
@@ -197,7 +197,7 @@ impl World {
         }
         match of.todo.front() {
             None if healed && of.is_done() => {}
-            None if of.producer.id < 0 => of.begin_anew(),
+            None if of.producer.id < 0 => of.start_over(),
             None => self.begin_transaction(client),
             Some(Todo::Rest(ms)) => {
                 of.rests_until = if healed { now } else { now + ms };
@@ -380,7 +380,7 @@ impl World {
             | E::INVALID_PRODUCER_EPOCH
             | E::INVALID_PRODUCER_ID_MAPPING
             | E::INVALID_TXN_STATE => {
-                of.begin_anew();
+                of.start_over();
                 if !healed {
                     // The other one has its turn.
                     of.todo.push_front(Todo::Rest(self.random.u64(..2_500)));
@@ -434,7 +434,7 @@ impl Transactor {
     }
 
     /// Nothing is left of what it knew.
-    pub(super) fn begin_anew(&mut self) {
+    pub(super) fn start_over(&mut self) {
         self.sent = None;
         self.todo = VecDeque::from([Todo::Initialize(None)]);
     }

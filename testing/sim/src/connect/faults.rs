@@ -161,9 +161,9 @@ impl World {
         self.run_until_in_order()?;
 
         let (starts, session_ms) = (self.report.starts, self.plan.session_ms());
-        let away_ms = self.random.u64(2 * session_ms..20 * session_ms);
-        self.fail_over(away_ms);
-        self.run_until(self.now + away_ms)?;
+        let offline_ms = self.random.u64(2 * session_ms..20 * session_ms);
+        self.fail_over(offline_ms);
+        self.run_until(self.now + offline_ms)?;
         let mut processes = self.machines.iter().filter_map(|machine| machine.process.as_ref());
         if !processes.any(|process| process.member.is_suspended()) {
             return Err("the jobs are not suspended while the coordinator is offline".to_owned());

@@ -33,7 +33,7 @@ impl Fault {
                 match world.random.u8(..5) {
                     0..2 => disk.stop_after_calls(calls),
                     2..4 => disk.kill_after_calls(calls),
-                    _ => disk.fail_folder_sync_after(world.random.u32(..3)),
+                    _ => disk.fail_dir_sync_after(world.random.u32(..3)),
                 }
             }
             37..47 => {

@@ -180,7 +180,7 @@ impl World {
                 }
             }
             Event::Request { from, to, id, ref bytes, ref sender } => {
-                if self.is_away(to, &event) {
+                if self.is_unavailable(to, &event) {
                     return self.postpone(to, event);
                 }
                 let request = Request::from_bytes(bytes).map_err(|e| e.to_string())?;
@@ -189,7 +189,7 @@ impl World {
                 self.hand_in(to, vec![Input::Request { from: from as i32, id, request }])?;
             }
             Event::Response { to, id, ref bytes, ref leader } => {
-                if self.is_away(to, &event) {
+                if self.is_unavailable(to, &event) {
                     return self.postpone(to, event);
                 }
                 let response = Response::from_bytes(bytes).map_err(|e| e.to_string())?;
@@ -211,7 +211,7 @@ impl World {
         Ok(())
     }
 
-    fn is_away(&self, machine: usize, _: &Event) -> bool {
+    fn is_unavailable(&self, machine: usize, _: &Event) -> bool {
         self.machines[machine].paused_until > self.now
     }
 
@@ -413,7 +413,7 @@ impl World {
         for machine in 0..self.machines.len() {
             self.machines[machine].paused_until = 0;
             self.machines[machine].disk.cancel_stop();
-            self.machines[machine].disk.cancel_folder_sync_failure();
+            self.machines[machine].disk.cancel_dir_sync_failure();
             self.at(1, Event::Start(machine));
         }
         if self.plan.moves {

@@ -16,7 +16,7 @@ use crate::cluster::{self, Brokers, Mistake, Writer};
 /// How long input comes and faults go on.
 const FAULTS_MS: u64 = 20_000;
 /// How long any part of a run may take.
-const PATIENCE_MS: u64 = 120_000;
+const TIMEOUT_MS: u64 = 120_000;
 const TICK_MS: u64 = 2;
 /// No message arrives later.
 const LATEST_MS: u64 = 1_500;
@@ -88,7 +88,7 @@ impl World {
     ) -> Result<T, String> {
         let (mut goal, mut context) = (pin!(goal), Context::from_waker(Waker::noop()));
         let brokers = self.shared.brokers.clone();
-        for _ in 0..PATIENCE_MS / TICK_MS {
+        for _ in 0..TIMEOUT_MS / TICK_MS {
             brokers.advance(TICK_MS)?;
             for process in self.processes.iter_mut().filter(|of| of.frozen_until <= brokers.now()) {
                 if let Poll::Ready(broken) = process.life.as_mut().poll(&mut context) {
@@ -103,7 +103,7 @@ impl World {
             }
         }
         let open = brokers.open_ends().unwrap_or_default();
-        Err(format!("it takes more than {PATIENCE_MS} ms until {what}; {open}"))
+        Err(format!("it takes more than {TIMEOUT_MS} ms until {what}; {open}"))
     }
 }
 

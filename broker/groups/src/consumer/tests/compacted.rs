@@ -23,7 +23,7 @@ struct Run {
     world: World,
     random: Rng,
     /// Whether an append by the current coordinator was rejected.
-    has_refused: bool,
+    has_rejected: bool,
 }
 
 #[derive(Debug, PartialEq)]
@@ -60,7 +60,7 @@ impl Run {
             69..73 => self.matched(),
             73..76 => {
                 self.world.refusal = Some(ErrorCode::NOT_COORDINATOR);
-                self.has_refused = true;
+                self.has_rejected = true;
             }
             76..78 => self.world.time_out(),
             78..90 => self.world.commit_log(),
@@ -94,8 +94,8 @@ impl Run {
         let Some(instance) = member.map(|member| member.profile.instance_id.clone()) else {
             return;
         };
-        let is_away = instance.is_some() && self.random.bool();
-        let mut request = beat(id, if is_away { AWAY } else { LEAVING });
+        let is_unavailable = instance.is_some() && self.random.bool();
+        let mut request = beat(id, if is_unavailable { AWAY } else { LEAVING });
         request.instance_id = instance;
         self.world.send(request);
     }
@@ -185,7 +185,7 @@ impl Run {
         for tombstones in tombstones.chunks(self.random.usize(1..4)) {
             if self.random.u8(..20) == 0 {
                 self.world.refusal = Some(ErrorCode::COORDINATOR_NOT_AVAILABLE);
-                self.has_refused = true;
+                self.has_rejected = true;
             }
             let out = self.world.coordinator.forget(tombstones.to_vec());
             self.world.carry_out(out);
@@ -218,7 +218,7 @@ impl Run {
         self.world.log.truncate(kept);
         self.check();
         self.world.fail_over(kept);
-        self.has_refused = false;
+        self.has_rejected = false;
     }
 
     fn found(&self) -> Option<Found> {
@@ -241,7 +241,7 @@ impl Run {
         let (log, cell) = (self.found(), self.world.coordinator.cell(GROUP));
         match cell.map(Found::of) {
             None => assert_eq!(log, None, "it is forgotten"),
-            Some(known) if known.classic.0 == State::Stable && !self.has_refused => {
+            Some(known) if known.classic.0 == State::Stable && !self.has_rejected => {
                 assert_eq!(log, Some(known));
             }
             Some(known) => {
@@ -270,7 +270,7 @@ fn compaction_preserves_groups() {
         let run = std::panic::AssertUnwindSafe(|| {
             let mut world = World::new(&[("t", 4), ("u", 1)]);
             world.configs.all.assignment_interval_ms = 0;
-            let mut run = Run { world, random: Rng::with_seed(seed), has_refused: false };
+            let mut run = Run { world, random: Rng::with_seed(seed), has_rejected: false };
             for step in 1..=STEPS {
                 run.step();
                 if step.is_multiple_of(10) {

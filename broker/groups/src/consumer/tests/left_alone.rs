@@ -20,7 +20,7 @@ impl World {
         world.configs.all.assignment_interval_ms = INTERVAL_MS as i32;
         world.fail_over(world.log.len());
         world.ask(join("new", &["t"]));
-        let (generation, reads) = world.old_goes_on(1, vec![0, 1]);
+        let (generation, reads) = world.old_continues(1, vec![0, 1]);
         assert_eq!(reads.len(), 1);
         (world, generation, reads)
     }
@@ -32,12 +32,12 @@ fn classic_members_rejoin_when_topics_change() {
     let (mut world, generation, reads) = World::with_both(Migration::Upgrade);
     world.ask(beat("new", LEAVING));
     world.pass(INTERVAL_MS);
-    let (generation, reads) = world.old_goes_on(generation, reads);
+    let (generation, reads) = world.old_continues(generation, reads);
     assert_eq!(reads, [0, 1]);
 
     world.put_topic("t", 3);
     world.pass(INTERVAL_MS);
-    let (generation, reads) = world.old_goes_on(generation, reads);
+    let (generation, reads) = world.old_continues(generation, reads);
     assert_eq!(reads, [0, 1, 2]);
 
     // The member rejoins unprompted, too early.
@@ -45,7 +45,7 @@ fn classic_members_rejoin_when_topics_change() {
     assert_eq!(world.classic_join("old", "", &reads).generation, generation);
     assert_eq!(partitions(&world.classic_sync("old", generation, &[])), reads);
     world.pass(INTERVAL_MS);
-    assert_eq!(world.old_goes_on(generation, reads).1, [0, 1, 2, 3]);
+    assert_eq!(world.old_continues(generation, reads).1, [0, 1, 2, 3]);
     world.check_log();
 }
 
@@ -58,7 +58,7 @@ fn keeps_protocol_when_downgrade_append_is_rejected() {
     assert_eq!(members(&world), Some(1));
     world.check_log();
     world.pass(INTERVAL_MS);
-    assert_eq!(world.old_goes_on(generation, reads).1, [0, 1]);
+    assert_eq!(world.old_continues(generation, reads).1, [0, 1]);
     assert_eq!(members(&world), Some(1), "it would be as large as before");
     world.check_log();
     world.pass(1_100);

@@ -235,7 +235,7 @@ fn ownership_survives_two_migrations() {
 fn expired_member_can_rejoin_downgraded_group() {
     let mut world = World::with_classic(None);
     let epoch = world.ask(join("new", &["t"])).member_epoch;
-    let (generation, _) = world.old_goes_on(1, vec![0, 1]);
+    let (generation, _) = world.old_continues(1, vec![0, 1]);
     world.pass(800);
     assert_eq!(world.classic_beat("old", generation), ErrorCode::NONE);
     world.pass(400);

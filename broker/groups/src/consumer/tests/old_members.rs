@@ -107,7 +107,7 @@ impl World {
 
     /// Heartbeats and rejoins until the classic member is stable. Returns its generation and
     /// partitions.
-    pub(super) fn old_goes_on(
+    pub(super) fn old_continues(
         &mut self,
         mut generation: i32,
         mut reads: Vec<i32>,

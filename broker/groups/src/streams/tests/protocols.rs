@@ -57,9 +57,9 @@ fn visit(world: &mut World, meanwhile: impl FnOnce(&mut World)) -> ErrorCode {
 fn empty_group_adopts_protocol_of_next_member() {
     let mut world = ready(1);
     world.commits(("", -1), ("lines", 0), false).unwrap();
-    let is_refused =
+    let is_rejected =
         |world: &mut World| assert_eq!(world.refuses(join("a")), ErrorCode::GROUP_ID_NOT_FOUND);
-    assert_eq!(visit(&mut world, is_refused), ErrorCode::NONE);
+    assert_eq!(visit(&mut world, is_rejected), ErrorCode::NONE);
     assert_eq!(protocols(&world), ["classic"]);
 
     world.accepts(join("a"));
@@ -70,7 +70,7 @@ fn empty_group_adopts_protocol_of_next_member() {
 
     assert_eq!(world.error(consumers::join("c", &["lines"])), ErrorCode::NONE);
     assert_eq!(protocols(&world), ["consumer"]);
-    is_refused(&mut world);
+    is_rejected(&mut world);
     world.ask(consumers::beat("c", -1));
     world.refusal = Some(ErrorCode::NOT_COORDINATOR);
     assert_eq!(world.refuses(join("a")), ErrorCode::NOT_COORDINATOR);

@@ -87,7 +87,7 @@ fn compacted(log: &[KeyValue], end: usize, keeps_tombstones: bool) -> Vec<KeyVal
 }
 
 fn step(world: &mut World, clients: &mut Vec<Client>, random: &mut Rng, number: usize) {
-    let (one, has_room) = (random.usize(..clients.len().max(1)), clients.len() < 6);
+    let (one, has_capacity) = (random.usize(..clients.len().max(1)), clients.len() < 6);
     match (random.u32(..100), clients.get_mut(one)) {
         (0..30, Some(client)) if client.waits_for.is_none() => client.send(world),
         (0..50, Some(client)) => client.receive(world),
@@ -95,7 +95,7 @@ fn step(world: &mut World, clients: &mut Vec<Client>, random: &mut Rng, number: 
         (58..60, Some(client)) => client.give_up(),
         (60, Some(_)) => drop(clients.remove(one)),
         (61, Some(_)) => drop(world.send_streams(beat(&clients.remove(one).id, -1))),
-        (62..66, _) if has_room => {
+        (62..66, _) if has_capacity => {
             let id = format!("{}{number}", random.char('a'..='c'));
             clients.push(Client { id, ..Client::default() });
         }

@@ -44,7 +44,7 @@ fn log_stays_usable_when_compaction_fails() {
 /// later appends from the next start.
 #[test]
 fn failed_directory_sync_loses_no_appends() {
-    for (synced, goes_on) in [(0, true), (1, false)] {
+    for (synced, continues) in [(0, true), (1, false)] {
         let disk = sim_disk::SimDisk::new(1);
         disk.create_dir(Path::new("data")).unwrap();
         let open = |compact_from| {
@@ -56,13 +56,13 @@ fn failed_directory_sync_loses_no_appends() {
             log.append(&[&topic(n)]).unwrap();
             image = image.with(&topic(n)).unwrap();
         }
-        disk.fail_folder_sync_after(synced);
+        disk.fail_dir_sync_after(synced);
         let compacted = log.compact_if_large(&image);
         let appended = log.append(&[&topic(8)]);
         if appended.is_ok() {
             image = image.with(&topic(8)).unwrap();
         }
         assert_eq!(open(u64::MAX).1, image, "after {synced} syncs");
-        assert_eq!((compacted.is_ok(), appended.is_ok()), (goes_on, goes_on), "{synced} syncs");
+        assert_eq!((compacted.is_ok(), appended.is_ok()), (continues, continues), "{synced} syncs");
     }
 }

@@ -12,7 +12,7 @@ use super::timeless::ROLE_TIMEOUT;
 use crate::log::Frame;
 
 /// Maximum messages per step. More would indicate an infinite exchange.
-const MAX_AT_ONCE: usize = 200;
+const MAX_CONCURRENT: usize = 200;
 
 /// An in-flight message.
 #[derive(Debug, Clone, PartialEq)]
@@ -62,7 +62,7 @@ impl World {
     ) -> Result<(), String> {
         let mut arriving = VecDeque::new();
         self.handle(bounds.bug, node, input, &mut arriving)?;
-        for _ in 0..MAX_AT_ONCE {
+        for _ in 0..MAX_CONCURRENT {
             let Some(message) = arriving.pop_front() else { return Ok(()) };
             if late && matches!(message.said, Said::Response(_)) {
                 late = false;
@@ -105,7 +105,7 @@ impl World {
         self.check(node, outcome.committed)?;
         for (to, id, said) in outcome.said {
             let message = Message { from: node, to, id, said, late: false };
-            if self.is_at_once(&message) {
+            if self.is_immediate(&message) {
                 arriving.push_back(message);
             } else {
                 self.network.push(message);
@@ -115,7 +115,7 @@ impl World {
     }
 
     /// Returns `true` for responses and for a leader's probes of observers.
-    fn is_at_once(&self, message: &Message) -> bool {
+    fn is_immediate(&self, message: &Message) -> bool {
         match &message.said {
             Said::Response(_) => true,
             Said::Request(request) => {

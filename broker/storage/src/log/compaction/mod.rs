@@ -169,7 +169,7 @@ impl Log {
     /// transient error ([`DiskError::is_transient`]) changes nothing.
     pub fn take_compacted(&mut self, compacted: &Compacted) -> Result<bool, OpenError> {
         let shared = Arc::clone(&self.shared);
-        let Some(folder) = self.writable_folder(&shared) else { return Ok(false) };
+        let Some(folder) = self.writable_dir(&shared) else { return Ok(false) };
         let Some(range) = self.place_of(compacted) else {
             swap::drop_work(&*self.disk, &self.dir)?;
             return Ok(false);

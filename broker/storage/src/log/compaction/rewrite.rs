@@ -66,7 +66,7 @@ impl Compaction {
             let mut batches = SegmentBatches::new(segment);
             while let Some(batch) = batches.next()? {
                 self.moved.fetch_add(batch.bytes().len() as u64, Ordering::Relaxed);
-                let mut has_room = true;
+                let mut has_capacity = true;
                 if batch.header().is_control() {
                     outcomes.marker(&batch);
                 } else if !outcomes.is_aborted(batch.header()) {
@@ -74,11 +74,11 @@ impl Compaction {
                     let visited = batch.visit_keys(|record| {
                         let is_new = record.offset >= new_from;
                         let key = record.key.filter(|_| is_new);
-                        has_room &= key.is_none_or(|key| keys.put(key, record.offset));
+                        has_capacity &= key.is_none_or(|key| keys.put(key, record.offset));
                     });
                     visited.map_err(|reason| batches.corrupt(reason))?;
                 }
-                if !has_room || is_stopped() {
+                if !has_capacity || is_stopped() {
                     return Ok(());
                 }
                 keys.set_end(batch.header().next_offset().max(new_from));
@@ -104,7 +104,7 @@ impl Compaction {
             return Ok(None);
         }
         let shared = Arc::clone(&self.shared);
-        let Some(_folder) = shared.in_folder() else { return Ok(None) };
+        let Some(_folder) = shared.in_dir() else { return Ok(None) };
         let mut outcomes = match self.outcomes.take() {
             Some(outcomes) => outcomes,
             None => Outcomes::new(self.aborted()?.to_vec()),

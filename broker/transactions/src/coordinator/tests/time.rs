@@ -1,4 +1,4 @@
-use super::super::timer::{KEPT_IDS, MAKE_ROOM_MS, SHORTEST_SILENCE_MS};
+use super::super::timer::{KEPT_IDS, MAKE_SPACE_MS, SHORTEST_SILENCE_MS};
 use super::*;
 use crate::transaction::Transaction;
 
@@ -146,7 +146,7 @@ fn evicts_least_recently_used_ids() {
         partition.init(1, None);
         let refused = Answer::Initialized(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
         assert_eq!(partition.answer(), (1, refused));
-        partition.pass(MAKE_ROOM_MS);
+        partition.pass(MAKE_SPACE_MS);
     }
     partition.commit();
     let ids = &partition.coordinator.ids;

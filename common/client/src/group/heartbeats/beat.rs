@@ -242,7 +242,7 @@ pub(super) async fn leave(shared: &Shared) {
         return;
     }
     let is_static = shared.config.group_instance_id.is_some();
-    let comes_back = is_static && !shared.for_good.load(Ordering::Relaxed);
+    let comes_back = is_static && !shared.permanently.load(Ordering::Relaxed);
     let epoch = if comes_back { LEAVING_FOR_A_WHILE } else { LEAVING };
     if let Err(error) = say_leaving(shared, identity.member_id, epoch).await {
         tracing::debug!(group = shared.config.group_id, %error, "leaving");

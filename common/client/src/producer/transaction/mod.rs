@@ -194,9 +194,9 @@ impl TransactionalProducer {
         while let Some(commit) = self.with(|transaction| transaction.left_open()) {
             let ended = self.end("close", commit).await;
             // Abort if the commit failed with an abortable error.
-            let goes_on = ended.as_ref().is_err_and(TransactionError::is_abortable);
+            let continues = ended.as_ref().is_err_and(TransactionError::is_abortable);
             closed = closed.and(ended);
-            if !goes_on {
+            if !continues {
                 break;
             }
         }

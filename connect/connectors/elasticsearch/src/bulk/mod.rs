@@ -127,7 +127,7 @@ impl Bulk {
     }
 
     /// For so many more records. The bytes may be those of two requests for each lane.
-    pub(crate) fn has_room(&self, more: usize) -> bool {
+    pub(crate) fn has_capacity(&self, more: usize) -> bool {
         let held = self.lanes.iter().map(Lane::held);
         let (records, bytes) = held.fold((0, 0), |sum, lane| (sum.0 + lane.0, sum.1 + lane.1));
         let Limits { lanes, request_bytes, held_records, .. } = self.limits;

@@ -7,7 +7,7 @@ use super::{Hdfs, NAME_DEADLINE, found};
 use crate::error::Failure;
 use crate::protocol::{Answer, Request, Steps};
 
-const FOLDER_PERMISSION: u32 = 0o755;
+const DIR_PERMISSION: u32 = 0o755;
 /// Names that are read within one deadline.
 const PAGE: usize = 1000;
 
@@ -30,7 +30,7 @@ impl Hdfs {
                 self.walk(&folder, |_| true, |path| names.push(path.to_owned())).await?;
             }
             Request::MakeFolder(path) => {
-                return self.make_folder(&path).await.map(|()| Answer::Done);
+                return self.make_dir(&path).await.map(|()| Answer::Done);
             }
             Request::Remove(path) => return self.remove(&path).await.map(|()| Answer::Done),
             Request::Rename { from, to } => return self.rename(&from, to).await,
@@ -41,9 +41,9 @@ impl Hdfs {
         Ok(Answer::Names(names))
     }
 
-    pub(crate) async fn make_folder(&self, path: &str) -> Result<(), Failure> {
+    pub(crate) async fn make_dir(&self, path: &str) -> Result<(), Failure> {
         self.call(("create", path), NAME_DEADLINE, |client, path| async move {
-            client.mkdirs(&path, FOLDER_PERMISSION, true).await
+            client.mkdirs(&path, DIR_PERMISSION, true).await
         })
         .await
     }

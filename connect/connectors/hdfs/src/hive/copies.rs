@@ -10,7 +10,7 @@ use crate::error::Failure;
 use crate::hadoop::Hdfs;
 
 /// In the topic's folder. Its name begins with a dot, so query engines leave it out.
-const FOLDER: &str = ".columns";
+const DIR: &str = ".columns";
 /// More than an answer of the metastore may have.
 const MAX_BYTES: usize = 32 << 20;
 
@@ -22,7 +22,7 @@ pub(super) struct Copies {
 
 impl Copies {
     pub(super) async fn read(hdfs: &Hdfs, topic_folder: &str) -> Result<Copies, Failure> {
-        let (folder, mut paths) = (format!("{topic_folder}/{FOLDER}"), Vec::new());
+        let (folder, mut paths) = (format!("{topic_folder}/{DIR}"), Vec::new());
         hdfs.visible_files(&folder, |name| paths.push(format!("{folder}/{name}"))).await?;
         let mut columns = Vec::new();
         for path in &paths {

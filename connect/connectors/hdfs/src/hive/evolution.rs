@@ -37,9 +37,8 @@ impl Table<'_> {
 
     fn with_avro_schema(&self, table: Struct, file: &str) -> Option<Struct> {
         let old = table.entry(PARAMETERS, AVRO_SCHEMA);
-        let is_in_folder_name =
-            |field: &str| self.partition_columns.contains(&field.to_lowercase());
-        let merged = avro::merged(old, file, is_in_folder_name)?;
+        let is_in_dir_name = |field: &str| self.partition_columns.contains(&field.to_lowercase());
+        let merged = avro::merged(old, file, is_in_dir_name)?;
         if old.and_then(|old| serde_json::from_str::<Json>(old).ok()).as_ref() == Some(&merged) {
             return Some(table);
         }

@@ -43,7 +43,7 @@ use crate::settings::Settings;
 /// A table and its partitions are read again after this. Somebody may have dropped them.
 const TRUSTED_FOR: Duration = Duration::from_secs(300);
 /// Folders of a topic that are remembered to have a partition.
-const MAX_FOLDERS: usize = 10_000;
+const MAX_DIRS: usize = 10_000;
 const MAX_SCHEMAS: usize = 16;
 
 pub(crate) struct Hive {
@@ -116,7 +116,7 @@ impl Hive {
         }
         if !known.folders.contains(folder) {
             update.partition(&known.table, folder).await?;
-            if known.folders.len() >= MAX_FOLDERS {
+            if known.folders.len() >= MAX_DIRS {
                 known.folders.clear();
             }
             known.folders.insert(folder.to_owned());

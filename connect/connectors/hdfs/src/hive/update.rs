@@ -14,7 +14,7 @@ use crate::hadoop::Hdfs;
 const MAX_CHANGES: usize = 20;
 
 /// A table with this parameter has partitions for the folders that were there before the connector.
-const HAS_OLD_FOLDERS: &str = "vltava.folders.added";
+const HAS_OLD_DIRS: &str = "vltava.folders.added";
 
 pub(super) struct Update<'a> {
     pub(super) table: Table<'a>,
@@ -25,7 +25,7 @@ pub(super) struct Update<'a> {
 impl Update<'_> {
     /// Creates the table or adds to it. Returns it as the metastore has it then.
     pub(super) async fn columns(&mut self, file: &Columns) -> Result<Struct, Failure> {
-        let mut has_old_folders = false;
+        let mut has_old_dirs = false;
         for _ in 0..MAX_CHANGES {
             let copies = Copies::read(self.hdfs, &self.table.folder).await?;
             let Some(stored) = self.stored().await? else {
@@ -34,16 +34,16 @@ impl Update<'_> {
                 continue;
             };
             let mut wanted = self.evolved(stored.clone(), &copies, file)?;
-            let is_new = stored.entry(PARAMETERS, HAS_OLD_FOLDERS).is_none();
-            if is_new && has_old_folders {
-                wanted = wanted.with_entry(PARAMETERS, HAS_OLD_FOLDERS, "true");
+            let is_new = stored.entry(PARAMETERS, HAS_OLD_DIRS).is_none();
+            if is_new && has_old_dirs {
+                wanted = wanted.with_entry(PARAMETERS, HAS_OLD_DIRS, "true");
             }
             let columns = Columns::of_table(&stored);
             if wanted != stored {
                 self.alter(wanted).await?;
             } else if is_new {
-                self.add_old_folders(&stored).await?;
-                has_old_folders = true;
+                self.add_old_dirs(&stored).await?;
+                has_old_dirs = true;
             } else if !copies.have(&columns) {
                 copies.replace(self.hdfs, &columns).await?;
             } else {
@@ -96,11 +96,11 @@ impl Update<'_> {
 
     async fn add_partition(&mut self, partition: Struct, folder: &str) -> Result<(), Failure> {
         // Otherwise the metastore would make it, and be its owner.
-        self.hdfs.make_folder(&format!("{}/{folder}", self.table.folder)).await?;
+        self.hdfs.make_dir(&format!("{}/{folder}", self.table.folder)).await?;
         self.metastore.add_partition(partition).await
     }
 
-    async fn add_old_folders(&mut self, stored: &Struct) -> Result<(), Failure> {
+    async fn add_old_dirs(&mut self, stored: &Struct) -> Result<(), Failure> {
         let mut folders = BTreeSet::new();
         let note =
             |path: &str| folders.extend(path.rsplit_once('/').map(|(folder, _)| folder.to_owned()));

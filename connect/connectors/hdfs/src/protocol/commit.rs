@@ -28,7 +28,7 @@ impl Ownership {
     }
 
     /// For files that are being written. The owner may remove it at any time.
-    pub(crate) fn temporary_folder(&self) -> String {
+    pub(crate) fn temporary_dir(&self) -> String {
         self.folders.of(self.token.owner)
     }
 
@@ -42,7 +42,7 @@ impl Ownership {
         files.sort_by(|a, b| a.1.cmp(&b.1));
         for (temporary, place) in &files {
             let in_batch = self.folders.of(format!("{batch}/{place}"));
-            moves.make_folder_for(&in_batch);
+            moves.make_dir_for(&in_batch);
             moves.rename_as_owner(temporary.clone(), in_batch);
         }
         let before = self.folders.token(&self.token);

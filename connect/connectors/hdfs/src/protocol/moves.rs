@@ -40,7 +40,7 @@ fn parent(path: &str) -> &str {
 }
 
 impl Moves {
-    pub(super) fn make_folder_for(&mut self, path: &str) {
+    pub(super) fn make_dir_for(&mut self, path: &str) {
         if self.last_made != parent(path) {
             parent(path).clone_into(&mut self.last_made);
             self.steps.push_back(Step::Make(self.last_made.clone()));
@@ -55,7 +55,7 @@ impl Moves {
     pub(super) fn publish(&mut self, folders: &Folders, batch: &str, place: &str) {
         let (from, to) =
             (folders.of(format!("{batch}/{place}")), format!("{}/{place}", folders.topic));
-        self.make_folder_for(&to);
+        self.make_dir_for(&to);
         self.steps.push_back(Step::Publish { from, to });
     }
 

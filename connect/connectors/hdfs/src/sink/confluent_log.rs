@@ -37,7 +37,7 @@ pub(super) async fn finish(hdfs: &Hdfs, log: String, folder: &str) -> Result<(),
     for (from, to) in last_commit(&end).unwrap_or_default() {
         let parent = to.rsplit_once('/').map_or("", |(parent, _)| parent);
         if to.starts_with(&format!("{folder}/")) && hdfs.length(&from).await?.is_some() {
-            hdfs.make_folder(parent).await?;
+            hdfs.make_dir(parent).await?;
             // If it does not rename, the file is in its place already.
             hdfs.rename(&from, to).await?;
         }

@@ -42,7 +42,7 @@ fn is_allowed(name: &str) -> bool {
 }
 
 /// A folder that the NameNode refuses would hold up the partition for ever.
-pub(super) fn check_folder(folder: &str) -> Result<(), DataError> {
+pub(super) fn check_dir(folder: &str) -> Result<(), DataError> {
     if !folder.split('/').all(is_allowed) {
         return Err(DataError::new(format!(
             "the name of the record's directory has a colon or more than {MAX_NAME} bytes, which \

@@ -6,7 +6,7 @@ use connect_api::{DataError, SchemaAndValue, SinkRecord};
 use connect_file_formats::FileWriter;
 use connect_file_layout::{Fit, Place, Rotation};
 
-use super::file::{File, check_folder};
+use super::file::{File, check_dir};
 use super::temporary::TemporaryFile;
 use crate::error::Failure;
 use crate::protocol::Last;
@@ -89,7 +89,7 @@ impl Files {
             self.rotation.add(place, writer.size() - size, now_ms);
             return Ok(writer.memory().saturating_sub(memory));
         }
-        check_folder(&place.folder)?;
+        check_dir(&place.folder)?;
         let mut writer = settings.format.writer(value.schema.as_ref())?;
         writer.write(value)?;
         self.rotation.add(place, writer.size(), now_ms);

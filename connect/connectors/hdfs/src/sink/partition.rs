@@ -14,7 +14,7 @@ pub(super) struct Partition {
     pub(super) files: Files,
     pub(super) position: Position,
     pub(super) ownership: Ownership,
-    pub(super) temporary_folder: String,
+    pub(super) temporary_dir: String,
     /// One that has begun, with the first offset in its files.
     commit: Option<(Commit, i64)>,
 }
@@ -28,7 +28,7 @@ impl Partition {
         Partition {
             files: Files::new(settings.layout.rotation()),
             position: Position::new(ownership.last(), has_group_offset),
-            temporary_folder: ownership.temporary_folder(),
+            temporary_dir: ownership.temporary_dir(),
             ownership,
             commit: None,
         }

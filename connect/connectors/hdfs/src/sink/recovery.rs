@@ -57,7 +57,7 @@ async fn scan(
     topic: &str,
     partitions: Vec<&mut Opening<'_>>,
 ) -> Result<(), Failure> {
-    let (folder, logs) = (settings.topic_folder(topic)?, settings.logs_folder(topic)?);
+    let (folder, logs) = (settings.topic_folder(topic)?, settings.logs_dir(topic)?);
     if hdfs.length(&logs).await?.is_some() {
         let log = |(opened, _): &Opening<'_>| format!("{logs}/{}/log", opened.partition.partition);
         let finishing =

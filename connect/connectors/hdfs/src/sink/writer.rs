@@ -76,9 +76,9 @@ impl Writer {
     /// Sends the bytes that files have given up.
     pub(super) async fn send(&mut self) -> Result<(), Failure> {
         let mut sending = Vec::new();
-        for Partition { files, temporary_folder, .. } in self.partitions.values_mut() {
+        for Partition { files, temporary_dir, .. } in self.partitions.values_mut() {
             for file in files.unsent() {
-                sending.push(file.send(&self.hdfs, temporary_folder));
+                sending.push(file.send(&self.hdfs, temporary_dir));
             }
         }
         side_by_side(sending).await
@@ -115,7 +115,7 @@ impl Writer {
         for name in names {
             if let Some(partition) = self.partitions.get_mut(name) {
                 partition.files.end()?;
-                folders.push(partition.temporary_folder.clone());
+                folders.push(partition.temporary_dir.clone());
             }
         }
         let committed = self.commit().await;

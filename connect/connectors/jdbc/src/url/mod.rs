@@ -74,7 +74,7 @@ impl Url {
         }
         let (login, server) = authority.rsplit_once('@').unwrap_or(("", authority));
         let (user, password) = login.split_once(':').unwrap_or((login, ""));
-        refuse_password_in(user)?;
+        reject_password_in(user)?;
         let (host, port) = host_and_port(server, default_port).ok_or(UrlError::Server)?;
         let mut url = Url {
             product,
@@ -95,7 +95,7 @@ impl Url {
 
 /// After a wrong separator the password is part of another value, which the server may quote in an
 /// error.
-fn refuse_password_in(value: &str) -> Result<(), UrlError> {
+fn reject_password_in(value: &str) -> Result<(), UrlError> {
     if value.to_ascii_lowercase().contains("password=") { Err(UrlError::Escapes) } else { Ok(()) }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::{Product, Secret, Tls, TlsMode, Url, UrlError, decode, refuse_password_in};
+use super::{Product, Secret, Tls, TlsMode, Url, UrlError, decode, reject_password_in};
 
 /// Parameters that tune a Java driver, and have nothing to act on here.
 const OF_JAVA_DRIVERS: &str = "allowPublicKeyRetrieval autoReconnect cachePrepStmts characterEncoding connectTimeout \
@@ -44,7 +44,7 @@ fn read(query: &str) -> Result<Given, UrlError> {
         match known.find(|known| known.eq_ignore_ascii_case(name.trim())) {
             Some(known) => {
                 if known != "password" {
-                    refuse_password_in(value)?;
+                    reject_password_in(value)?;
                 }
                 given.extend(decode(&value.replace('+', " "))?.map(|value| (known, value)));
             }

@@ -40,11 +40,11 @@ async fn a_long_transaction_is_waited_for(db: Database) {
 async fn a_timestamp_that_was_taken_before_any_write_is_waited_for(db: Database) {
     db.run(TABLE).await;
     let (mut slow, mut holder) = (db.client().await, db.client().await);
-    let (go_on, may_go_on) = tokio::sync::oneshot::channel();
+    let (proceed, may_continue) = tokio::sync::oneshot::channel();
     let slow = if db.is_postgres {
         slow.run("BEGIN").await;
         tokio::spawn(async move {
-            may_go_on.await.unwrap();
+            may_continue.await.unwrap();
             slow.run(&format!("{INSERT}; COMMIT")).await
         })
     } else {
@@ -59,7 +59,7 @@ async fn a_timestamp_that_was_taken_before_any_write_is_waited_for(db: Database)
     db.run(INSERT).await;
     let mut source = Source::start(&db.config("mode=timestamp; timestamp.column.name=at")).await;
     source.notes(WAITS).await;
-    let _ = go_on.send(());
+    let _ = proceed.send(());
     drop(holder);
     slow.await.unwrap();
     assert_eq!(source.ids(2).await, [2, 1]);

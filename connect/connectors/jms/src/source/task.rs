@@ -63,8 +63,8 @@ impl Running {
                     Ok(message) => records.push(self.records.of(message)?),
                     Err(failure) => self.failure = Some(failure),
                 }
-                let has_room = self.failure.is_none() && records.len() < self.settings.batch;
-                next = has_room.then(|| self.pump.deliveries.try_recv().ok()).flatten();
+                let has_capacity = self.failure.is_none() && records.len() < self.settings.batch;
+                next = has_capacity.then(|| self.pump.deliveries.try_recv().ok()).flatten();
             }
         }
         if records.is_empty() {

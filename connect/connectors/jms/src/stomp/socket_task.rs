@@ -52,7 +52,7 @@ async fn read(
             return;
         }
         match failure {
-            None => std::future::poll_fn(|context| window.poll_room(context)).await,
+            None => std::future::poll_fn(|context| window.poll_space(context)).await,
             Some(Failure::Passing(_)) => return,
             // The connection stays until the broker ends it, so that the messages before this one
             // are still acknowledged.

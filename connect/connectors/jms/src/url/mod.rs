@@ -12,7 +12,7 @@ const SCHEMES: &str = "amqp://, amqps://, stomp:// or stomp+ssl://";
 
 /// Options with one of these in their names would change who is trusted, who logs in, or where
 /// messages go.
-const REFUSED_OPTIONS: [(&str, &str); 8] = [
+const REJECTED_OPTIONS: [(&str, &str); 8] = [
     ("store", "use the keys ssl.truststore.* and ssl.keystore.*"),
     ("trustall", "name the broker's certificate in ssl.truststore.location"),
     ("verifyhost", "use the key ssl.endpoint.identification.algorithm"),
@@ -82,7 +82,7 @@ impl Url {
             } else if name.ends_with("vhost") {
                 self.virtual_host = value;
             } else if let Some((part, instead)) =
-                REFUSED_OPTIONS.iter().find(|(part, _)| name.contains(part))
+                REJECTED_OPTIONS.iter().find(|(part, _)| name.contains(part))
             {
                 return Err(format!(
                     "an option with \"{part}\" in its name is not supported; {instead}"

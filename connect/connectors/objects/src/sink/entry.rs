@@ -10,7 +10,7 @@ use super::headers::headers;
 use super::settings::{Nulls, Settings};
 
 /// Stores allow 1024 for a whole path, and the file's name takes up to about 370.
-const MAX_FOLDER_BYTES: usize = 640;
+const MAX_DIR_BYTES: usize = 640;
 
 pub(super) struct Entry<'a> {
     /// Its folder is the whole path.
@@ -40,14 +40,13 @@ impl<'a> Entry<'a> {
                 return Err(DataError::new("the record has no value; see behavior.on.null.values"));
             }
         };
-        if place.folder.len() > MAX_FOLDER_BYTES {
-            let why = format!(
-                "the path of the record's directory has more than {MAX_FOLDER_BYTES} bytes"
-            );
+        if place.folder.len() > MAX_DIR_BYTES {
+            let why =
+                format!("the path of the record's directory has more than {MAX_DIR_BYTES} bytes");
             return Err(DataError::new(why));
         }
         // The claim of such a file could never be published.
-        if settings.is_azure && place.folder.contains(is_refused_by_azure) {
+        if settings.is_azure && place.folder.contains(is_rejected_by_azure) {
             let why =
                 "the path of the record's directory has a character that Azure does not allow";
             return Err(DataError::new(why));
@@ -63,7 +62,7 @@ impl<'a> Entry<'a> {
 }
 
 /// Control characters, and code points that are no characters.
-fn is_refused_by_azure(c: char) -> bool {
+fn is_rejected_by_azure(c: char) -> bool {
     c.is_control()
         || matches!(c, '\u{fdd0}'..='\u{fdef}' | '\u{fff0}'..='\u{ffff}')
         || u32::from(c) & 0xfffe == 0xfffe

@@ -14,7 +14,7 @@ pub(super) const STORE_HEADERS: &str = "store.kafka.headers";
 pub(super) const HEADERS_FORMAT: &str = "headers.format.class";
 pub(super) const NULLS: &str = "behavior.on.null.values";
 pub(super) const REPORT_NULLS: &str = "report.null.values.to.dlq";
-pub(super) const TOMBSTONE_FOLDER: &str = "tombstone.encoded.partition";
+pub(super) const TOMBSTONE_DIR: &str = "tombstone.encoded.partition";
 pub(super) const CONDITIONAL: &str = "enable.conditional.writes";
 pub(super) const STATE_DIR: &str = "state.dir";
 pub(super) const MEMORY: &str = "buffer.memory.bytes";
@@ -22,7 +22,7 @@ pub(super) const TAGGING: &str = "s3.object.tagging";
 pub(super) const TAGS: &str = "s3.object.tagging.key.value.pairs";
 
 /// Keys that are not supported, each with the one value that changes nothing.
-pub(super) const REFUSED: [(&str, &str); 4] = [
+pub(super) const REJECTED: [(&str, &str); 4] = [
     ("s3.acl.canned", "private"),
     ("s3.schema.partition.affix.type", "none"),
     ("hive.integration", "false"),
@@ -40,7 +40,7 @@ pub(super) fn def(cloud: Cloud) -> ConfigDef {
         key(HEADERS_FORMAT, Class, AVRO).doc(Low, "The format of the files with headers."),
         key(NULLS, Text, "fail").doc(Medium, "A record without a value: fail, ignore, or write its key and headers."),
         key(REPORT_NULLS, Boolean, "true").doc(Low, "Whether ignored tombstones go to the dead-letter topic, if there is one."),
-        key(TOMBSTONE_FOLDER, Text, "tombstone").doc(Low, "The directory that tombstones are written to."),
+        key(TOMBSTONE_DIR, Text, "tombstone").doc(Low, "The directory that tombstones are written to."),
         key(CONDITIONAL, Boolean, "true").doc(
             Low,
             "Turn it off for a store without conditional writes. Two tasks that have the same partition then do not notice each other.",

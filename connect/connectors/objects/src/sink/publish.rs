@@ -13,7 +13,7 @@ use super::staging::Kept;
 use super::upload::{PART_BYTES, Upload, hash};
 use crate::store::failure;
 
-const PIECES_AT_ONCE: usize = 4;
+const CONCURRENT_PIECES: usize = 4;
 
 /// What has a name in the store.
 #[derive(PartialEq)]
@@ -104,7 +104,7 @@ impl Publication<'_> {
         upload: &mut Upload<'_>,
     ) -> Result<Found, ConnectError> {
         let failed = |error: Error| failure("write a file", &error);
-        for pieces in self.file.pieces.chunks(PIECES_AT_ONCE) {
+        for pieces in self.file.pieces.chunks(CONCURRENT_PIECES) {
             let reads: Vec<_> = pieces.iter().map(|piece| self.read(piece)).collect();
             for piece in try_join_all(reads).await? {
                 // Another task may have published the file, and deleted the pieces.

@@ -38,7 +38,7 @@ pub(super) struct Settings {
 impl Settings {
     pub(super) fn new(cloud: Cloud, config: &Config) -> Result<Settings, Vec<ConfigProblem>> {
         let (parsed, mut problems) = keys::def(cloud).parse(config);
-        for (key, harmless) in keys::REFUSED {
+        for (key, harmless) in keys::REJECTED {
             let value = config.get(key).map(|value| value.trim()).unwrap_or_default();
             if !value.is_empty() && !value.eq_ignore_ascii_case(harmless) {
                 problems.push(ConfigProblem::invalid(key, format!("only {harmless} is supported")));
@@ -80,7 +80,7 @@ fn nulls(config: &Config, parsed: &Parsed) -> Result<Nulls, ConfigProblem> {
         "ignore" if has_dead_letters && parsed.is_true(keys::REPORT_NULLS) => Ok(Nulls::Report),
         "ignore" => Ok(Nulls::Ignore),
         "write" if parsed.is_true(keys::STORE_KEYS) => {
-            let parts = text(keys::TOMBSTONE_FOLDER).splitn(2, '=').map(escape);
+            let parts = text(keys::TOMBSTONE_DIR).splitn(2, '=').map(escape);
             Ok(Nulls::Write(parts.collect::<Vec<_>>().join("=")))
         }
         "write" => Err(ConfigProblem::invalid(

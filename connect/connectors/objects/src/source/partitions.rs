@@ -7,7 +7,7 @@ use super::position::{Position, Progress};
 use super::recent;
 use super::selection::{Rank, Selection, Stream};
 
-const FOLDER: &str = "folder";
+const DIR: &str = "folder";
 const TOPIC: &str = "topic";
 const PARTITION: &str = "partition";
 const PAGE: &str = "page";
@@ -17,7 +17,7 @@ const FILE: &str = "file";
 pub(super) const VERSION: &str = "version";
 
 pub(super) fn of_stream(selection: &Selection, stream: &Stream) -> OffsetMap {
-    let names = [(FOLDER, selection.folder.as_ref()), (TOPIC, stream.topic.as_str())];
+    let names = [(DIR, selection.folder.as_ref()), (TOPIC, stream.topic.as_str())];
     let names = names.into_iter().map(|(key, name)| (key.to_owned(), name.into()));
     names.chain(stream.partition.map(|number| (PARTITION.to_owned(), number.into()))).collect()
 }
@@ -37,7 +37,7 @@ pub(super) fn check(partition: &OffsetMap, offset: &OffsetMap) -> Result<(), Con
     let has_text = |map: &OffsetMap, key| map.get(key).is_some_and(serde_json::Value::is_string);
     let is_ours = if has_text(partition, FILE) {
         has_text(offset, VERSION) && Progress::parse(offset).is_some()
-    } else if !has_text(partition, FOLDER) || !has_text(partition, TOPIC) {
+    } else if !has_text(partition, DIR) || !has_text(partition, TOPIC) {
         false
     } else if partition.contains_key(PAGE) {
         recent::is_page(offset)

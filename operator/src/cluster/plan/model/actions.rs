@@ -84,7 +84,7 @@ impl World {
             Action::Empty { id, claim_uid, anew } => {
                 self.founded &= !anew;
                 if *anew && self.volumes[id].gone {
-                    self.begin_anew(*id);
+                    self.start_over(*id);
                 } else {
                     self.empty(*id, claim_uid, half);
                 }
@@ -116,7 +116,7 @@ impl World {
             }
             // These are issued for evictions and before moves, not by the plan.
             Order::Drain(_) | Order::Limit(_) => {}
-            Order::RaiseFeatures if self.refuses_features => {
+            Order::RaiseFeatures if self.rejects_features => {
                 return Err(SafetyFailure::Refused("a broker does not support it".into()));
             }
             Order::RaiseFeatures => {
@@ -222,7 +222,7 @@ impl World {
     }
 
     /// Bootstraps again after the only volume is lost and a user has accepted the loss.
-    pub(super) fn begin_anew(&mut self, id: i32) {
+    pub(super) fn start_over(&mut self, id: i32) {
         let pod = self.pods.get_mut(&id).expect("it has a pod");
         assert!(std::mem::take(&mut pod.given_up), "that was not requested");
         self.load.insert(id, 0);

@@ -46,7 +46,7 @@ pub(super) struct World {
     /// Whether feature levels are pinned.
     pub(super) keep_features: bool,
     /// Whether the controller rejects feature upgrades.
-    pub(super) refuses_features: bool,
+    pub(super) rejects_features: bool,
     pub(super) delete_volumes: bool,
     pub(super) replace_lost: bool,
     /// Brokers with unreplicated data.
@@ -118,7 +118,7 @@ impl World {
             own_topics: BTreeMap::new(),
             features: 1,
             keep_features: false,
-            refuses_features: false,
+            rejects_features: false,
             delete_volumes: false,
             replace_lost: false,
             sole: BTreeSet::new(),

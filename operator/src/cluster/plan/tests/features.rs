@@ -37,10 +37,10 @@ fn keeps_levels_while_pinned() {
 #[test]
 fn rejection_is_retried_without_blocking() {
     let mut world = upgraded(3);
-    world.refuses_features = true;
+    world.rejects_features = true;
     world.run_passes();
     assert_eq!((world.features, world.verdict.as_ref()), (1, None), "the cluster is ready");
-    world.refuses_features = false;
+    world.rejects_features = false;
     world.run_passes();
     assert_eq!(world.features, 2);
 }

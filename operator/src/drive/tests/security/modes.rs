@@ -5,7 +5,7 @@ fn mode(mode: &str) -> Value {
 }
 
 /// Deletes and recreates the Cluster.
-async fn make_anew(demo: &Demo) {
+async fn recreate(demo: &Demo) {
     demo.api.remove(SET);
     demo.api.remove(&format!("{CORE}/pods/demo-0-0"));
     demo.api.put(&path::<Cluster>("demo"), object("Cluster", "demo", json!({})));
@@ -30,7 +30,7 @@ async fn new_cluster_is_secured_and_stays_so_after_any_loss() {
     demo.api.remove(&format!("{CORE}/configmaps/demo-identity"));
     demo.run(1).await;
     assert_eq!(demo.stage(), "required");
-    make_anew(&demo).await;
+    recreate(&demo).await;
     assert_eq!(demo.setting("inter.broker.listener.name").unwrap(), "INTERNAL");
     assert_eq!(demo.core("secrets/demo-authority-key").unwrap(), authority);
 }
@@ -41,7 +41,7 @@ async fn open_cluster_stays_open_when_recreated() {
     change(&demo.api, "/spec", json!({}));
     let status = demo.run(2).await;
     assert_eq!((&status["security"], demo.stage()), (&Value::Null, Value::Null));
-    make_anew(&demo).await;
+    recreate(&demo).await;
     assert_eq!(demo.setting("listeners"), None);
     let writes = demo.api.writes();
     assert!(!writes.iter().any(|w| w.contains("/secrets/") || w == POLICY), "{writes:?}");

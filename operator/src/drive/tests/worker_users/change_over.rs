@@ -4,7 +4,7 @@ use crds::streams_app::resource::StreamsApp;
 
 use super::*;
 
-fn is_refused(object: &Value, why: &str) -> bool {
+fn is_rejected(object: &Value, why: &str) -> bool {
     condition(object, "Stalled").1 == "InvalidSpec" && object["status"].to_string().contains(why)
 }
 
@@ -25,8 +25,8 @@ async fn a_connect_waits_for_the_topics_of_connectors_that_were_made_over_rest()
     workers.put("by-hand", json!({"topics": "a"}));
 
     put_cluster(&api, "optional");
-    assert!(is_refused(&with(plain).await, "may not set security.protocol"));
-    assert!(is_refused(&with(json!({})).await, "connector by-hand"));
+    assert!(is_rejected(&with(plain).await, "may not set security.protocol"));
+    assert!(is_rejected(&with(json!({})).await, "connector by-hand"));
     assert_eq!(api.get(&path::<User>("x-connect")), None);
     with(json!({"access": {"reads": ["a"]}})).await;
     assert!(topics(&api, "x-connect").contains(&"a".to_owned()));
@@ -38,7 +38,7 @@ async fn app_with_built_in_topology_waits_for_topic_access() {
     put_cluster(&api, "optional");
     let mut spec = json!({"clusterRef": {"name": "main"}, "image": "own:1"});
     api.put(&path::<StreamsApp>("x"), object("StreamsApp", "x", spec.clone()));
-    assert!(is_refused(&pass::<StreamsApp>(&api, &ctx, "x").await, "spec.access"));
+    assert!(is_rejected(&pass::<StreamsApp>(&api, &ctx, "x").await, "spec.access"));
     spec["access"] = json!({"reads": ["a"]});
     api.put(&path::<StreamsApp>("x"), object("StreamsApp", "x", spec));
     pass::<StreamsApp>(&api, &ctx, "x").await;

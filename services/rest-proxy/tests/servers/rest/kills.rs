@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use crate::support::{Api, PATIENCE, records};
+use crate::support::{Api, TIMEOUT, records};
 
 const PAUSE: Duration = Duration::from_millis(20);
 /// Records that are acknowledged, and read, between two kills.
@@ -87,7 +87,7 @@ fn every_acknowledged_record_is_read_at_its_offset() -> Result<()> {
     runtime.spawn(read(api, Arc::clone(&seen)));
     let progress = || {
         let wanted = acknowledged.lock().len() + STEP;
-        wait::until("records to be written and read", PATIENCE, || {
+        wait::until("records to be written and read", TIMEOUT, || {
             let counts = (acknowledged.lock().len(), seen.lock().len());
             ensure!(counts.0.min(counts.1) >= wanted, "{counts:?} of {wanted}");
             Ok(())
@@ -104,7 +104,7 @@ fn every_acknowledged_record_is_read_at_its_offset() -> Result<()> {
     progress()?;
     stop.cancel();
     runtime.block_on(writer)?;
-    wait::until("all acknowledged records to be read", PATIENCE, || {
+    wait::until("all acknowledged records to be read", TIMEOUT, || {
         let (acknowledged, seen) = (acknowledged.lock(), seen.lock());
         let missing = acknowledged.iter().find(|(place, value)| seen.get(place) != Some(value));
         ensure!(missing.is_none(), "{missing:?} is missing");

@@ -42,10 +42,10 @@ impl Brokers {
         ask: Ask,
         read: impl Fn(Message) -> Option<Result<T, ErrorCode>>,
     ) -> Result<T, ErrorCode> {
-        let patience_ms = if matches!(ask, Ask::Join { .. }) { REBALANCE_MS } else { ANSWER_MS };
+        let timeout_ms = if matches!(ask, Ask::Join { .. }) { REBALANCE_MS } else { ANSWER_MS };
         let request =
             |Header { id, key, .. }| Message::Group { id, key, group: GROUP, ask: ask.clone() };
-        self.ask(((OFFSETS_TOPIC, 0), patience_ms), request, read).await
+        self.ask(((OFFSETS_TOPIC, 0), timeout_ms), request, read).await
     }
 
     /// Joins under the id that `member` has, or under a new one if the group does not know that.

@@ -42,13 +42,13 @@ impl Brokers {
     /// `read` gives `None` for an answer of another kind.
     pub(super) async fn ask<T>(
         &self,
-        (partition, patience_ms): ((&str, i32), u64),
+        (partition, timeout_ms): ((&str, i32), u64),
         request: impl Fn(Header) -> Message,
         read: impl Fn(Message) -> Option<Result<T, ErrorCode>>,
     ) -> Result<T, ErrorCode> {
         loop {
             if let Some(id) = self.send(partition, &request) {
-                let end = self.now() + patience_ms;
+                let end = self.now() + timeout_ms;
                 let timeout = || (self.now() >= end).then_some(None);
                 let answer = self.until(|| self.take_answer(id).map(Some).or_else(timeout)).await;
                 match answer.and_then(&read) {

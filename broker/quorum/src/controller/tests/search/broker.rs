@@ -10,7 +10,7 @@ pub(super) struct Known {
     /// `min.insync.replicas`.
     pub(super) minimum: usize,
     /// Whether the ELR is known to be empty, which commits require.
-    pub(super) nobody_eligible: bool,
+    pub(super) none_eligible: bool,
     /// Replicas that a proposal would add: they count as in sync.
     pub(super) counted: Vec<i32>,
 }
@@ -21,7 +21,7 @@ impl Known {
         // Proposed additions still count while the proposal is pending.
         let same = |of: &Self| of.partition.partition_epoch == partition.partition_epoch;
         let counted = before.filter(same).map(|before| before.counted).unwrap_or_default();
-        Self { nobody_eligible: partition.elr.is_empty(), partition, minimum, counted }
+        Self { none_eligible: partition.elr.is_empty(), partition, minimum, counted }
     }
 
     /// Applies the controller's response, which has the ISR but not the ELR.
@@ -29,8 +29,8 @@ impl Known {
         if answer.partition_epoch <= self.partition.partition_epoch {
             return;
         }
-        let somebody_left = self.partition.isr.iter().any(|id| !answer.isr.contains(id));
-        self.nobody_eligible &= !somebody_left;
+        let any_left = self.partition.isr.iter().any(|id| !answer.isr.contains(id));
+        self.none_eligible &= !any_left;
         self.counted.clear();
         let replicas = self.partition.replicas.clone();
         self.partition = PartitionImage { replicas, ..answer.clone() };
@@ -41,7 +41,7 @@ impl Known {
         let enough = self.partition.isr.len() >= self.partition.effective_min_isr(self.minimum);
         let mut ids = self.partition.isr.to_vec();
         ids.extend(self.counted.iter().filter(|id| !self.partition.isr.contains(id)));
-        (enough && self.nobody_eligible).then_some(ids)
+        (enough && self.none_eligible).then_some(ids)
     }
 }
 

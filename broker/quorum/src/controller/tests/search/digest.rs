@@ -24,7 +24,7 @@ impl Partition {
             broker.has_all.hash(&mut hasher);
             if let Some(known) = &broker.known {
                 self.partition(&known.partition, &mut hasher);
-                (known.minimum, known.nobody_eligible, &known.counted).hash(&mut hasher);
+                (known.minimum, known.none_eligible, &known.counted).hash(&mut hasher);
             }
         }
         for proposal in &self.proposals {

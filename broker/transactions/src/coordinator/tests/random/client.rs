@@ -67,7 +67,7 @@ impl Client {
                 }
                 return;
             }
-            Answer::Added(Ok(())) => return self.go_on(random),
+            Answer::Added(Ok(())) => return self.proceed(random),
             Answer::Initialized(Err(error))
             | Answer::Added(Err(error))
             | Answer::Ended(Err(error)) => error,
@@ -94,7 +94,7 @@ impl Client {
         self.next = self.next_partition(random);
     }
 
-    fn go_on(&mut self, random: &mut Rng) {
+    fn proceed(&mut self, random: &mut Rng) {
         self.next = match self.next {
             Ask::Add(partition) => Ask::Write(partition),
             _ if random.bool() => self.next_partition(random),

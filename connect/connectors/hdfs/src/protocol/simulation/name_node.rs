@@ -63,8 +63,8 @@ impl NameNode {
     }
 
     fn rename(&mut self, from: &str, to: &str) -> Answer {
-        let has_folder = self.paths.contains_key(to.rsplit_once('/').unwrap().0);
-        if !self.paths.contains_key(from) || !has_folder {
+        let has_dir = self.paths.contains_key(to.rsplit_once('/').unwrap().0);
+        if !self.paths.contains_key(from) || !has_dir {
             return Answer::Missing;
         }
         if self.paths.contains_key(to) {

@@ -10,7 +10,7 @@ use crate::error::Failure;
 use crate::protocol::{Commit, Folders, Last, Ownership, Position, Seen, Steps, Takeover};
 
 /// Records go to this many folders.
-const FOLDERS: i64 = 3;
+const DIRS: i64 = 3;
 
 pub(super) struct Task {
     /// How often the topic had been created again when the task began. It reads only that one.
@@ -72,14 +72,14 @@ impl Task {
         let fingerprint = if hdfs.bug == Some(Bug::NoFingerprint) { 0 } else { self.topic };
         for offset in self.next..end {
             if position.check(offset, fingerprint, TOPIC)? == Seen::New {
-                folders.entry(offset % FOLDERS).or_default().push((self.topic, offset));
+                folders.entry(offset % DIRS).or_default().push((self.topic, offset));
                 last = Some(Last { offset, fingerprint: Some(fingerprint) });
             }
         }
         self.next = end;
         let files = folders.into_iter().map(|(folder, records)| {
             let name = format!("t+0+{}+{}", records[0].1, records[records.len() - 1].1);
-            let temporary = format!("{}/{name}", ownership.temporary_folder());
+            let temporary = format!("{}/{name}", ownership.temporary_dir());
             hdfs.create(&temporary, records);
             (temporary, format!("f={folder}/{name}"))
         });

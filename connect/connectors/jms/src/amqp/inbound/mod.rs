@@ -66,7 +66,7 @@ impl<R: AsyncRead + Unpin> AsyncRead for Inbound<R> {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         if self.unread.is_empty() {
-            if !self.messages.is_closed() && self.window.poll_room(context).is_pending() {
+            if !self.messages.is_closed() && self.window.poll_space(context).is_pending() {
                 // The broker's heart-beats are not read now. Without these the library would end
                 // the connection.
                 ready!(self.beats.poll_tick(context));

@@ -10,7 +10,7 @@ use super::site::{MANUAL, Site, example};
 
 const NAME: &str = "east-topics";
 
-async fn make_anew(east: &Client, numbers: std::ops::Range<u64>) {
+async fn recreate(east: &Client, numbers: std::ops::Range<u64>) {
     east.admin().delete_topics(&["orders".into()]).await.unwrap();
     create(east, NewTopic::new("orders").with_partitions(1)).await;
     write(&client_of(&east.config().bootstrap[0]), "orders", numbers).await;
@@ -26,11 +26,11 @@ async fn what_the_source_has_lost_is_reported_and_what_it_has_is_copied() {
     until_numbers(&west.client, "east.orders", 0..5).await;
 
     // Each new topic has more records than the last one, so the old offset exists in it.
-    make_anew(&east, 5..15).await;
+    recreate(&east, 5..15).await;
     until_numbers(&west.client, "east.orders", 0..15).await;
     west.until_status_has(NAME, "recreated; the old one was copied up to the offset 5").await;
     west.until_gauge("source_losses", |losses| losses == 1.0).await;
-    west.while_stopped(NAME, make_anew(&east, 15..30)).await;
+    west.while_stopped(NAME, recreate(&east, 15..30)).await;
     until_numbers(&west.client, "east.orders", 0..30).await;
     west.until_status_has(NAME, "recreated; the old one was copied up to the offset 10").await;
 

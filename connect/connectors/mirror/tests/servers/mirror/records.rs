@@ -9,7 +9,7 @@ use client::{
     NewTopic, OffsetSpec, Producer, ProducerConfig, ProducerRecord, TopicPartition,
 };
 
-use super::site::{PATIENCE, until};
+use super::site::{TIMEOUT, until};
 
 pub(super) fn client_of(address: &str) -> Client {
     Client::new(ClientConfig::new(address))
@@ -68,7 +68,7 @@ pub(super) async fn read(client: &Client, topic: &'static str) -> Result<Vec<Con
         ConsumerConfig { auto_offset_reset, isolation, ..Default::default() },
     );
     let (mut ends, mut records, deadline) =
-        (ends(client, topic).await?, Vec::new(), Instant::now() + PATIENCE);
+        (ends(client, topic).await?, Vec::new(), Instant::now() + TIMEOUT);
     consumer.assign(ends.iter().map(|(partition, _)| partition.clone()).collect());
     while !ends.is_empty() {
         ensure!(Instant::now() < deadline, "{topic} cannot be read to its end");

@@ -13,14 +13,14 @@ use tempfile::TempDir;
 
 use super::records::client_of;
 
-pub(super) const PATIENCE: Duration = Duration::from_secs(60);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
 pub(super) const MANUAL: &str = include_str!("../../../../../../docs/connectors/replicator.md");
 
 /// Asks until `probe` has no error.
 pub(super) async fn until<T>(what: &str, mut probe: impl AsyncFnMut() -> Result<T>) -> T {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
-        match tokio::time::timeout(PATIENCE, probe()).await.expect(what) {
+        match tokio::time::timeout(TIMEOUT, probe()).await.expect(what) {
             Ok(value) => return value,
             Err(error) => assert!(Instant::now() < deadline, "waited for {what}: {error:#}"),
         }
@@ -74,7 +74,7 @@ impl Site {
         config.properties.extend(properties);
         config.properties.insert("offset.flush.interval.ms".into(), "100".into());
         let worker = Worker::start(config).await.unwrap();
-        tokio::time::timeout(PATIENCE, worker.herder().ready()).await.unwrap().unwrap();
+        tokio::time::timeout(TIMEOUT, worker.herder().ready()).await.unwrap().unwrap();
         Site {
             address: address.to_owned(),
             client: client_of(address),
@@ -92,7 +92,7 @@ impl Site {
         body: Option<Value>,
     ) -> Result<String> {
         let url = format!("http://{}{path}", self.worker.rest_addr());
-        let mut request = transport::http::plain().build()?.request(method, url).timeout(PATIENCE);
+        let mut request = transport::http::plain().build()?.request(method, url).timeout(TIMEOUT);
         if let Some(body) = body {
             request = request.json(&body);
         }
@@ -128,6 +128,6 @@ impl Site {
     }
 
     pub(super) async fn stop(self) {
-        tokio::time::timeout(PATIENCE, self.worker.shutdown()).await.unwrap();
+        tokio::time::timeout(TIMEOUT, self.worker.shutdown()).await.unwrap();
     }
 }

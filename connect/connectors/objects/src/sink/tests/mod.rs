@@ -34,7 +34,7 @@ fn config(more: &str) -> Config {
 struct Errant {
     reported: Mutex<Vec<i64>>,
     /// Whether the dead-letter topic is unavailable.
-    is_away: Mutex<bool>,
+    is_unavailable: Mutex<bool>,
 }
 
 impl ErrantRecordReporter for Errant {
@@ -48,9 +48,9 @@ impl ErrantRecordReporter for Errant {
     }
 
     fn flush(&self) -> BoxFuture<'_, Result<(), ConnectError>> {
-        let is_away = *self.is_away.lock();
+        let is_unavailable = *self.is_unavailable.lock();
         Box::pin(async move {
-            if is_away { Err(ConnectError::fatal("no dead letter")) } else { Ok(()) }
+            if is_unavailable { Err(ConnectError::fatal("no dead letter")) } else { Ok(()) }
         })
     }
 }

@@ -26,7 +26,7 @@ async fn does_not_rewrite_claim_when_next_task_accepts_earlier_record() {
 async fn writes_dead_letters_before_claiming() {
     let store = Arc::default();
     let mut task = Task::open(&store, "", None).await;
-    *task.errant.is_away.lock() = true;
+    *task.errant.is_unavailable.lock() = true;
     assert!(task.task.put(&letters(0, "a-bc")).await.is_err());
     assert!(objects(&store, "topics").await.is_empty());
 }

@@ -4,7 +4,7 @@ use std::fs;
 
 use anyhow::{Context, Result};
 use e2e::kubectl::repository;
-use e2e::lake::{FOLDER, Lake, command_in_manual};
+use e2e::lake::{DIR, Lake, command_in_manual};
 use e2e::postgres::Postgres;
 use e2e::vltava::{self, Server, free_ports};
 use tempfile::TempDir;
@@ -12,9 +12,9 @@ use tempfile::TempDir;
 #[test]
 fn up_writes_each_order_once_by_day_despite_kill() -> Result<()> {
     let (lake, root) = (Lake::set_up(Postgres::start()?)?, TempDir::new()?);
-    let folder = root.path().join(FOLDER);
+    let folder = root.path().join(DIR);
     fs::create_dir_all(&folder)?;
-    for entry in fs::read_dir(repository(FOLDER))? {
+    for entry in fs::read_dir(repository(DIR))? {
         let entry = entry?;
         let text = fs::read_to_string(entry.path())?
             .replace("localhost:5432", &lake.postgres.address())
