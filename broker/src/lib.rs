@@ -39,6 +39,17 @@
 //! Invariants: a write is acknowledged only at the requested durability. A bad request affects at
 //! most its connection. Each handler uses a single metadata image. State machines take time as a
 //! parameter.
+//!
+//! # Files
+//!
+//! - `replication-offset-checkpoint`: high watermarks, written every 5 s.
+//! - `broker-epoch`: the last registration, while records are flushed before acknowledgement.
+//!   `.kafka_cleanshutdown` marks a clean stop (KIP-966).
+//! - `replica-directories`: the log directory of each replica. It is durable before the log accepts
+//!   a record, so a replaced disk is never treated as new.
+//! - `metadata.reserve`: 4 MiB that is released to the metadata log when the disk is full.
+//! - `folder-mark` detects a copied directory, and `.write-failed` requests a repair at startup.
+//! - `compacted-offset`, `.index` and `.timeindex` are per partition, and are rebuilt if missing.
 
 mod admin;
 mod api;

@@ -30,6 +30,18 @@
 //! * The internal topics determine what a worker runs, so a killed worker resumes from them.
 //! * Config provider values never appear in stored or displayed configurations, or in messages.
 //! * No record or plugin can crash the worker. The task becomes FAILED and reports the cause.
+//!
+//! # Coordination
+//!
+//! - Only the leader writes the config topic. It assigns tasks to other workers only after that
+//!   topic has a session key, and alters offsets only when no other worker has the connector's
+//!   tasks.
+//! - When its lease ends, a sole worker suspends its tasks, and resumes them if the next generation
+//!   shows that it remained their owner. Other workers drop their tasks and unsent offsets.
+//! - An exactly-once source task fences its predecessors, initializes its producer, checks that its
+//!   configs are current, and then reads its offsets.
+//! - A sink's committed offsets are reread after `open`, so that a stalled task does not mistake
+//!   old offsets for a reset.
 
 mod compat;
 pub mod config;

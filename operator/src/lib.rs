@@ -10,8 +10,8 @@
 //! [`stuck_pods`] replaces stuck ones. [`kafka`], [`safety`] and [`connect_rest`] are clients for
 //! the running system. [`lease`] and [`tenure`] elect a leader, and [`installation`] arbitrates
 //! between installations.
-//! [`webhook`] answers the API server, over TLS by [`pki`]: [`eviction`] whether a node may be drained of a broker, and
-//! [`preview`] what an edit would do. [`health`] and [`metrics`] serve the HTTP port. [`run`] wires
+//! [`webhook`] serves [`eviction`] checks and edit [`preview`]s, with TLS from [`pki`].
+//! [`health`] and [`metrics`] serve the HTTP port. [`run`] wires
 //! everything together, [`definitions`] checks for CRDs, [`watches`] sets up triggers, and
 //! [`fail_point`] injects crashes for tests.
 //!
@@ -24,6 +24,18 @@
 //!   service.
 //! - Pod templates never contain the operator's version, so upgrading it restarts nothing.
 //! - An invalid object gets an error status and does not affect others.
+//!
+//! # Persistent state
+//!
+//! - The ConfigMap `<cluster>-identity` has the cluster id, the initial voters, the metadata
+//!   progress and the dynamic defaults that the operator owns. Responses from a node with older
+//!   metadata are ignored.
+//! - Brokers span at most two adjacent security modes. The ConfigMap records them before any
+//!   StatefulSet changes, so every operator replica can connect.
+//! - A volume is removed only after its broker is configured to join with an empty one.
+//! - Connectors carry the config key `vltava.dev/object`, so that orphans can be deleted. A request
+//!   in a Connector's annotation is recorded in the status first, so it runs at most once.
+//! - A Connect receives its NetworkPolicy before its pods mount Secrets.
 
 mod api;
 mod app_library;

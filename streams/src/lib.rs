@@ -14,6 +14,24 @@
 //! * [`Task`] (`task`): one subtopology for one partition. Its only I/O is to its state
 //!   ([`StateStore`], `store`).
 //!
+//! # Examples
+//!
+//! A worker that counts words. Pass the same topology to a [`TestDriver`] to test it.
+//!
+//! ```no_run
+//! # fn main() -> Result<std::process::ExitCode, Box<dyn std::error::Error>> {
+//! let builder = streams::StreamsBuilder::new();
+//! builder
+//!     .stream::<Option<String>, String>("lines")
+//!     .flat_map_values(|line: String| line.split(' ').map(str::to_owned).collect::<Vec<_>>())
+//!     .group_by("by-word", |_key, word: String| (word.clone(), word))
+//!     .count("counts")
+//!     .to_stream()
+//!     .to("word-counts");
+//! Ok(streams::program::main("word-count", builder.build()?))
+//! # }
+//! ```
+//!
 //! # Guarantees
 //!
 //! Under either [`Guarantee`], state and its input positions are written in one batch, locally and
@@ -43,6 +61,22 @@
 //!
 //! Positions are stored with the state, so resetting the group's offsets does not reprocess input.
 //! Use a [`Reset`] instead.
+//!
+//! # State invariants
+//!
+//! - Local state belongs to its changelog by topic id. It repairs a changelog that lost records,
+//!   and is cleared if the id differs, so a reset need not access any volume.
+//! - A task's state is open in one place at a time: the loop, a restoration or a standby. A
+//!   checkpoint written by the last two can be between commits, so it is never processed or
+//!   queried.
+//! - A restoration reads committed records up to the high watermark, so it waits for the previous
+//!   owner's open transaction.
+//! - A row has the same key in the store and the changelog, and expires by a logged deletion, never
+//!   by the brokers' retention.
+//! - Codecs never wait: schemas are fetched before a task receives the record. Stores and
+//!   repartition topics never need a registry.
+//! - A spec serializes exactly as it was read, because the operator restarts workers when that text
+//!   changes.
 
 pub mod app;
 pub mod cel;

@@ -7,6 +7,7 @@ mod connectors;
 mod files;
 mod founding;
 mod given;
+mod manual;
 mod memory;
 mod moved;
 mod refusals;

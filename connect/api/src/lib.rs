@@ -13,6 +13,29 @@
 //! * [`number_text`], [`base64`]: numbers and bytes as text, as Java writes them.
 //! * [`json`]: values as JSON.
 //! * [`Plugin`]: plugin registration.
+//!
+//! # Examples
+//!
+//! A transformation that drops records without a timestamp:
+//!
+//! ```
+//! use connect_api::{ConnectRecord, DataError, Transformation};
+//!
+//! #[derive(Debug)]
+//! struct RequireTimestamp;
+//!
+//! impl Transformation for RequireTimestamp {
+//!     fn apply(
+//!         &self,
+//!         record: ConnectRecord,
+//!         _offset: Option<i64>,
+//!     ) -> Result<Option<ConnectRecord>, DataError> {
+//!         Ok(record.timestamp_ms.is_some().then_some(record))
+//!     }
+//! }
+//!
+//! assert!(RequireTimestamp.apply(ConnectRecord::default(), None).unwrap().is_none());
+//! ```
 
 pub mod base64;
 pub mod config;

@@ -87,3 +87,47 @@ fn troubleshooting_covers_every_condition_reason() -> Result<()> {
     }
     Ok(())
 }
+
+/// Metrics with labels are missing from a scrape until they have a sample, so this reads the source.
+#[test]
+fn reference_lists_every_metric() -> Result<()> {
+    let page = fs::read_to_string(repository("docs/reference/metrics.md"))?;
+    for (prefix, file) in [
+        ("vltava_broker_", "broker/src/metrics.rs"),
+        ("vltava_broker_", "broker/src/metrics/connection.rs"),
+        ("vltava_broker_", "broker/src/metrics/quotas.rs"),
+        ("vltava_broker_", "broker/src/metrics/state.rs"),
+        ("vltava_connect_", "connect/src/metrics.rs"),
+        ("vltava_connect_", "connect/src/runtime/metrics.rs"),
+        ("vltava_connect_", "connect/connectors/mirror/src/source/partition/status.rs"),
+        ("", "streams/src/runtime/metrics.rs"),
+        ("vltava_operator_", "operator/src/metrics.rs"),
+        ("schema_registry_", "services/registry/src/rest/health.rs"),
+        ("kafka_rest_", "services/rest-proxy/src/metrics.rs"),
+    ] {
+        let names = metric_names(&fs::read_to_string(repository(file))?);
+        ensure!(!names.is_empty(), "{file} registers no metrics");
+        for name in names {
+            let is_listed = |suffix| page.contains(&format!("`{prefix}{name}{suffix}`"));
+            ensure!(
+                ["", "_bytes", "_info", "_total"].into_iter().any(is_listed),
+                "docs/reference/metrics.md lacks {prefix}{name}"
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Returns the string literals that look like a name and precede a description.
+fn metric_names(source: &str) -> Vec<String> {
+    let code = source.split("#[cfg(test)]").next().unwrap_or_default().replace("\\\"", "");
+    let literals = code.split('"').skip(1).step_by(2);
+    let literals: Vec<_> =
+        literals.filter(|text| !["", "counter", "gauge"].contains(text)).collect();
+    let is_name = |text: &str| text.chars().all(|c| c.is_ascii_lowercase() || c == '_');
+    let is_description = |text: &str| {
+        text.starts_with(|c: char| c.is_uppercase() || c == '1') && !is_name(&text.to_lowercase())
+    };
+    let metrics = literals.windows(2).filter(|pair| is_name(pair[0]) && is_description(pair[1]));
+    metrics.map(|pair| pair[0].to_owned()).collect()
+}

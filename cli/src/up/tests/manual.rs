@@ -1,0 +1,63 @@
+//! The commands and YAML samples of the manual are valid.
+
+use std::path::Path;
+
+use super::*;
+
+/// Returns the code blocks below `dir`, each with its language on the first line.
+fn blocks(dir: &Path) -> Vec<String> {
+    let mut found = Vec::new();
+    for path in std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
+        if path.is_dir() && !path.ends_with("reference") {
+            found.extend(blocks(&path));
+        } else if path.extension().is_some_and(|extension| extension == "md") {
+            let page = std::fs::read_to_string(path).unwrap();
+            found.extend(page.split("```").skip(1).step_by(2).map(str::to_owned));
+        }
+    }
+    found
+}
+
+#[test]
+fn commands_parse() {
+    let text = blocks("../docs".as_ref()).concat().replace("\\\n", "");
+    let lines = text.lines().map(|line| line.trim_start().trim_start_matches("$ "));
+    let commands: Vec<_> = lines.filter(|line| line.starts_with("vltava ")).collect();
+    assert!(!commands.is_empty());
+    for command in commands {
+        let words =
+            command.split_whitespace().take_while(|word| !word.starts_with(['|', '<', '>', '#']));
+        if let Err(error) =
+            crate::args::parse(words.map(|word| word.trim_matches('\'').into()).collect())
+        {
+            assert_eq!(error.exit_code(), 0, "{command}\n{error}");
+        }
+    }
+}
+
+#[test]
+fn yaml_samples_load() {
+    let blocks = blocks("../docs".as_ref());
+    let samples: Vec<_> = blocks.iter().filter_map(|block| block.strip_prefix("yaml\n")).collect();
+    assert!(!samples.is_empty());
+    for sample in samples {
+        let head = |kind| format!("{HEAD}kind: {kind}\nmetadata: {{name: sample}}\n");
+        let in_spec = |kind| {
+            format!(
+                "{}spec:\n  clusterRef: {{name: demo}}\n  {}",
+                head(kind),
+                sample.replace('\n', "\n  ")
+            )
+        };
+        // The first key of a fragment identifies its resource.
+        let manifest = match sample.split(':').next().unwrap() {
+            "apiVersion" => sample.to_owned(),
+            "spec" => head("Cluster") + sample,
+            "acls" => in_spec("User"),
+            "access" => in_spec("Connect"),
+            _ => in_spec("StreamsApp"),
+        };
+        let loaded = load(&[("sample.yaml".into(), Ok(manifest.as_str().into()))].into());
+        assert!(loaded.refused.is_empty(), "{manifest}\n{:?}", loaded.refused);
+    }
+}
