@@ -1,4 +1,4 @@
-//! [`BrokerEpoch`]: which registration of this broker holds.
+//! [`BrokerEpoch`]: the epoch of this broker's current registration.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};

@@ -1,4 +1,4 @@
-//! [`Clock`]: where this node has the time from.
+//! [`Clock`]: this node's time source.
 
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 

@@ -1,4 +1,4 @@
-//! [`ImageCell`]: the metadata as this node shows it to everybody here.
+//! [`ImageCell`]: this node's published metadata.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

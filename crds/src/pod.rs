@@ -1,4 +1,4 @@
-//! [`PodSettings`]: what a person adds to the pods of any kind.
+//! [`PodSettings`]: user-defined pod settings.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

@@ -1,5 +1,5 @@
-//! `cargo xtask bench`: figures beside Apache Kafka in the same run. A command of its own, never
-//! part of `test`: figures are read, not asserted.
+//! `cargo xtask bench`: benchmarks Vltava and Apache Kafka in the same run. It is not part of
+//! `test` because the results are not asserted.
 
 use std::path::PathBuf;
 
@@ -13,23 +13,23 @@ use crate::workspace;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Counted runs of each row and broker [default: 3, and 1 of connectors and streams]
+    /// Measured runs per row and broker [default: 3, or 1 for connectors and streams]
     #[arg(long)]
     runs: Option<usize>,
     /// Only these parts: single, three, compact, latency, many, failover, secure, connections,
     /// move, connect, jdbc, connectors, streams
     #[arg(long, value_delimiter = ',')]
     part: Vec<String>,
-    /// Only rows whose name contains this; of streams, any of several separated by commas
+    /// Only rows whose name contains this string; streams accepts a comma-separated list
     #[arg(long)]
     row: Option<String>,
-    /// Divide the number of records of every row (to try the harness itself)
+    /// Divide each row's record count by this factor (to test the harness)
     #[arg(long, default_value_t = 1)]
     shrink: u64,
-    /// MB of records that are compacted; 10000 are 10 million keys
+    /// MB of records to compact; 10000 MB is 10 million keys
     #[arg(long, default_value_t = 200)]
     compact_mb: u64,
-    /// Fill the memory first, as on a machine that has run for long; else it is taken as it is
+    /// Fill memory first, to simulate a long-running machine
     #[arg(long)]
     full_memory: bool,
     /// A sentence about the image's size for the report, such as "21 MB (distroless base and
@@ -46,10 +46,10 @@ pub(crate) struct Args {
     /// output
     #[arg(long)]
     system: Option<String>,
-    /// Streams: records that are generated for each row, in place of the row's own number
+    /// Streams: number of records to generate per row, overriding the row's default
     #[arg(long)]
     records: Option<u64>,
-    /// Streams: MB of state that are restored [default: 5000]
+    /// Streams: MB of state to restore [default: 5000]
     #[arg(long)]
     restore_mb: Option<u64>,
     /// Streams: a command that runs our worker, such as "perf record -g -o /tmp/{app}.data --"; the
@@ -63,7 +63,7 @@ impl Args {
         self.part.is_empty() || self.part.iter().any(|chosen| chosen == part)
     }
 
-    /// Those that are passed on as they are, if they are given.
+    /// Returns the optional arguments that are forwarded unchanged.
     fn optional(&self) -> impl Iterator<Item = String> {
         let all = [
             ("runs", self.runs.map(|runs| runs.to_string())),
@@ -79,8 +79,7 @@ impl Args {
     }
 }
 
-/// With `vltava` among the packages, the libraries have the features with which they are built
-/// already.
+/// Includes the `vltava` package so that features match the libraries already built.
 fn build(args: &Args) -> Result<()> {
     let mut build = cargo();
     build.args(["build", "--locked", "--release", "--package", "bench", "--package", "vltava"]);

@@ -1,6 +1,5 @@
-//! `cargo xtask cluster`: a three-node Kubernetes cluster on this machine, by kind. The work is
-//! done by the scripts in `e2e/cluster`; this names the cluster, finds the binary and tells what to
-//! do next.
+//! `cargo xtask cluster`: manages a local three-node kind cluster using the scripts in
+//! `e2e/cluster`.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -55,8 +54,8 @@ pub(crate) fn run(command: &Command) -> Result<()> {
     }
 }
 
-/// What a cluster needs: little where Docker runs, all of a node's making on Debian as root
-/// elsewhere.
+/// Returns the required programs. Without a running Docker, they include the tools to build a node,
+/// which requires root on Debian.
 pub(crate) fn needs() -> Vec<Need> {
     let mut needs = vec![Need::elsewhere(
         "go",
@@ -83,12 +82,12 @@ fn docker_runs() -> bool {
     output(command("docker").arg("info")).is_ok()
 }
 
-/// One of the scripts in `e2e/cluster`.
+/// Returns a command that runs a script in `e2e/cluster`.
 pub(crate) fn script(name: &str) -> Process {
     command(workspace::root().join("e2e/cluster").join(name))
 }
 
-/// A cluster by name, running or not.
+/// A named cluster, which may not be running.
 #[derive(Debug)]
 pub(crate) struct Cluster {
     name: String,
@@ -110,9 +109,9 @@ impl Cluster {
         process::run(&mut self.script("up.sh"))
     }
 
-    /// Builds the image and loads it into every node; gives the image's name.
+    /// Builds the image, loads it into every node and returns its name.
     pub(crate) fn load(&self, build: Build, binary: &Path) -> Result<String> {
-        // The script tells its progress on standard error; standard output is the image's name.
+        // The script prints progress to stderr and the image name to stdout.
         let output = self
             .script("load.sh")
             .arg(binary)
@@ -132,12 +131,12 @@ impl Cluster {
         self.cache.join(format!("{}.kubeconfig", self.name))
     }
 
-    /// The folder of kubectl, helm and kind in the versions that belong to the cluster.
+    /// Returns the directory with the cluster's versions of kubectl, helm and kind.
     pub(crate) fn programs(&self) -> PathBuf {
         self.cache.join("bin")
     }
 
-    /// What a test needs to talk to the cluster, and the image that it holds.
+    /// Returns the environment variables that point tests at the cluster and image.
     pub(crate) fn environment(&self, image: &str) -> Result<Vec<(&'static str, OsString)>> {
         let path = std::env::var_os("PATH").unwrap_or_default();
         let programs = self.programs();

@@ -24,8 +24,8 @@ const HDFS_NEEDS: &[Need] = &[
     Need::debian("kinit", "krb5-user", "HDFS with Kerberos"),
 ];
 
-/// The parts whose servers start in seconds. The others need large programs in Java: Hadoop,
-/// OpenSearch, Elasticsearch, Artemis.
+/// Suites whose servers start in seconds. The others need Hadoop, OpenSearch, Elasticsearch or
+/// Artemis.
 const LIGHT: [&str; 4] = ["cdc::", "mirror::", "objects::", "rest::"];
 
 #[derive(Debug, clap::Args)]
@@ -33,12 +33,12 @@ pub(crate) struct Args {
     /// Only tests whose names contain one of these, such as objects::, hdfs::, elasticsearch::,
     /// mirror::, jms::, cdc:: or rest::
     filters: Vec<String>,
-    /// Leave out tests whose names contain this. Those with `large::` take long
+    /// Skip tests whose names contain this string. Tests in `large::` are slow
     #[arg(long)]
     skip: Vec<String>,
 }
 
-/// What `cargo xtask test` runs.
+/// Runs the subset included in `cargo xtask test`.
 pub(crate) fn run_light() -> Result<()> {
     test(
         Build::Test,

@@ -1,10 +1,10 @@
-//! `cargo xtask crds`: writes the definitions' YAML into `crds/`.
+//! `cargo xtask crds`: writes the CRD manifests to `crds/`.
 
 use std::path::Path;
 
 use anyhow::{Context as _, Result, bail};
 
-/// Writes `crds/*.yaml`; with `check`, only says whether they are fresh.
+/// Writes `crds/*.yaml` or, with `check`, verifies that the files are up to date.
 ///
 /// # Errors
 /// If a file cannot be written, or, with `check`, is stale.
@@ -16,7 +16,7 @@ pub(crate) fn run(check: bool) -> Result<()> {
     Ok(())
 }
 
-/// Writes a generated file where it differs; with `check`, refuses a difference.
+/// Writes a generated file if it differs. With `check`, returns an error instead.
 pub(crate) fn write_or_check(path: &Path, text: &str, check: bool, command: &str) -> Result<()> {
     if std::fs::read_to_string(path).is_ok_and(|found| found == text) {
         return Ok(());

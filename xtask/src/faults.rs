@@ -1,5 +1,5 @@
-//! `cargo xtask faults`: real brokers under faults, into docs/concepts/failure-modes.md. The short
-//! set is a stage of `test`.
+//! `cargo xtask faults`: injects faults into real brokers and generates
+//! docs/concepts/failure-modes.md. The short set is a stage of `test`.
 
 use std::ffi::OsStr;
 use std::path::PathBuf;
@@ -12,7 +12,7 @@ use crate::peers;
 use crate::process::{cargo, command, run};
 use crate::workspace;
 
-/// What hurts brokers, and what watches; the clients are [`peers`].
+/// Fault injection and monitoring tools. The clients are in [`peers`].
 pub(crate) const NEEDS: &[Need] = &[
     Need::debian("ip", "iproute2", "network namespaces"),
     Need::debian("nsenter", "util-linux", "running programs in them"),
@@ -29,32 +29,31 @@ pub(crate) const NEEDS: &[Need] = &[
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// A scenario by name (may be given several times); without it those of the set
+    /// Scenario to run (repeatable); defaults to all scenarios in the set
     #[arg(long, value_name = "NAME")]
     scenario: Vec<String>,
     /// Which scenarios: short or long
     #[arg(long, default_value = "long")]
     set: String,
-    /// Brokers of the cluster: 1, 3 or 5 (may be given several times)
+    /// Number of brokers: 1, 3 or 5 (repeatable)
     #[arg(long, value_name = "N", default_value = "3")]
     brokers: Vec<usize>,
-    /// What the choice of victims follows from
+    /// Random seed for choosing fault targets
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
-    /// Where the report goes, such as docs/concepts/failure-modes.md; standard output when absent
+    /// Report file, such as docs/concepts/failure-modes.md; defaults to standard output
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// The `vltava` binary of an earlier release, for scenarios that upgrade from it; without it
-    /// they are left out
+    /// The `vltava` binary of an earlier release; upgrade scenarios are skipped without it
     #[arg(long, value_name = "BINARY")]
     older: Option<PathBuf>,
-    /// Run what is broken on purpose: the checker has to find it
+    /// Run a deliberately broken setup, which the checker must detect
     #[arg(long)]
     control: bool,
-    /// Put Apache Kafka under the same faults instead: a second opinion on the harness
+    /// Run against Apache Kafka instead, to validate the harness
     #[arg(long)]
     against_kafka: bool,
-    /// Name all scenarios, and run none
+    /// List all scenarios and exit
     #[arg(long)]
     list: bool,
 }

@@ -1,5 +1,5 @@
-//! All committed files that a program writes. Each generator takes `check`: when true it writes
-//! nothing and fails, naming the files that are out of date.
+//! Generators of committed files. With `check`, a generator writes nothing and fails with a list of
+//! any outdated files.
 
 use anyhow::{Context, Result};
 
@@ -8,7 +8,7 @@ use crate::{chart, codegen, crds, reference};
 /// A generator: its name on the command line, and the function that runs it.
 type Generator = (&'static str, fn(check: bool) -> Result<()>);
 
-/// Every generator, in the order in which they run (later ones may read what earlier ones wrote).
+/// All generators, in execution order. Later ones may read the output of earlier ones.
 const GENERATORS: &[Generator] = &[
     ("codegen", codegen::run),
     ("crds", crds::run),

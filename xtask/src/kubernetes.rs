@@ -1,6 +1,5 @@
-//! `cargo xtask kubernetes`: what may befall a cluster of brokers on a real three-node Kubernetes,
-//! and the table of what its clients saw. The stage of `cargo xtask test` runs the short set among
-//! its other tests.
+//! `cargo xtask kubernetes`: runs failure scenarios on a three-node Kubernetes cluster and reports
+//! the impact on clients. `cargo xtask test` includes the short set.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -13,7 +12,7 @@ use crate::cluster::{self, Cluster};
 use crate::packages::Need;
 use crate::{packages, process, workspace};
 
-/// Environment variable with the file to which each scenario adds its line.
+/// Environment variable naming the file to which each scenario appends its result.
 const TABLE_VARIABLE: &str = "VLTAVA_SCENARIOS";
 
 #[derive(Debug, clap::Args)]
@@ -21,10 +20,10 @@ pub(crate) struct Args {
     /// Which scenarios, and how long they last
     #[arg(long, value_enum, default_value_t = Set::Long)]
     set: Set,
-    /// Only tests whose name has this in it
+    /// Only tests whose name contains this string
     #[arg(long, value_name = "TEXT")]
     only: Option<String>,
-    /// The cluster to use; made if it is not there, and then removed
+    /// Cluster to use; if it does not exist, it is created and removed afterwards
     #[arg(long, default_value = "vltava-scenarios")]
     name: String,
     /// Leave the cluster running
@@ -32,16 +31,15 @@ pub(crate) struct Args {
     keep_cluster: bool,
 }
 
-/// Which scenarios run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Set {
-    /// Those of `cargo xtask test`
+    /// The scenarios that `cargo xtask test` runs
     Short,
-    /// All of them, at full length
+    /// All scenarios, at full length
     Long,
 }
 
-/// Tests under load, and those that only the long set has, by the modules that they are in.
+/// Modules containing the load tests and the tests exclusive to the long set.
 const SCENARIOS: [&str; 9] = [
     "event_time::",
     "lake::",
@@ -54,11 +52,9 @@ const SCENARIOS: [&str; 9] = [
     "three_brokers::",
 ];
 
-/// The programs that only the long set needs.
 const LONG_NEEDS: &[Need] =
     &[Need::debian("curl", "curl", "the object store of examples/lake"), packages::MICROMAMBA];
 
-/// The programs that the cluster and the tests on it need.
 pub(crate) fn needs() -> Vec<Need> {
     let mut needs = cluster::needs();
     needs.push(Need::debian("pg_ctlcluster", "postgresql", "the databases of examples/orders"));
@@ -140,7 +136,7 @@ impl Drop for Session {
     }
 }
 
-/// The file in which lines come together, one a scenario, columns apart by tabs.
+/// The results file, with one tab-separated line per scenario.
 struct Table(PathBuf);
 
 impl Table {
@@ -150,7 +146,6 @@ impl Table {
         Ok(Self(path))
     }
 
-    /// Whether no scenario has written its line.
     fn is_empty(&self) -> Result<bool> {
         Ok(std::fs::read_to_string(&self.0)?.is_empty())
     }
@@ -163,7 +158,7 @@ impl Table {
 const HEADER: &str =
     "scenario\ttime s\tsent\tacknowledged\tfailed\tlost\tduplicated\tout of order\tlongest gap ms";
 
-/// A table for people: the first column to the left, numbers to the right.
+/// Formats a table with the first column left-aligned and numbers right-aligned.
 fn aligned(lines: &str) -> String {
     let rows: Vec<Vec<&str>> = std::iter::once(HEADER)
         .chain(lines.lines())
@@ -191,7 +186,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_table_has_a_line_a_scenario() {
+    fn table_has_one_line_per_scenario() {
         let text = aligned(
             "trio\t90\t1000\t1000\t0\t0\t0\t0\t70\nnode-off\t200\t9\t9\t0\t0\t0\t0\t6000\n",
         );

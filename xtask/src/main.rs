@@ -36,10 +36,9 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Generate Kafka's messages in `common/protocol/src/generated` out of
-    /// `common/protocol/schemas`
+    /// Generate Kafka's messages in `common/protocol/src/generated` from `common/protocol/schemas`
     Codegen(generated::Args),
-    /// Write all generated files anew (or, with --check, say which ones are out of date)
+    /// Regenerate all generated files (or, with --check, list the outdated ones)
     Generate(generated::Args),
     /// Write the custom resource definitions in crds/
     Crds(generated::Args),
@@ -47,24 +46,24 @@ enum Command {
     Docs,
     /// Build the release artifacts in target/dist
     Dist(dist::Args),
-    /// Measure against Apache Kafka, side by side, into docs/performance.md
+    /// Benchmark against Apache Kafka and update docs/performance.md
     Bench(bench::Args),
-    /// Hurt real brokers under load and judge what their clients saw, into
+    /// Inject faults into brokers under load and check client results, for
     /// docs/concepts/failure-modes.md
     Faults(faults::Args),
     /// Simulate quorums and whole clusters from any number of seeds
     Sim(sim::Args),
     /// Compare the schema registry with Apicurio Registry, and use it with Java serializers
     Registry,
-    /// Test connectors and the REST proxy against real servers, which are killed, cut off and
-    /// filled
+    /// Test connectors and the REST proxy against real servers, with crashes, network partitions
+    /// and full storage
     Connectors(connectors::Args),
-    /// Write the Helm chart's copies of the definitions and render the chart
+    /// Write the Helm chart's CRDs and render the chart
     Chart(generated::Args),
-    /// A Kubernetes cluster of three nodes on this machine, as the end-to-end tests use it
+    /// Manage the local three-node Kubernetes cluster used by the end-to-end tests
     #[command(subcommand)]
     Cluster(cluster::Command),
-    /// Hurt clusters of brokers on a real Kubernetes under load, and show what their clients saw
+    /// Inject faults into brokers on Kubernetes under load and report the impact on clients
     Kubernetes(kubernetes::Args),
     /// Run the tests that need only Rust and a C compiler; --all runs the rest too
     Test(test::Args),

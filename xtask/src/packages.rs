@@ -1,4 +1,5 @@
-//! Programs that come from the operating system: installed on Debian as root, named elsewhere.
+//! System packages. Missing ones are installed when running as root on Debian and reported
+//! otherwise.
 
 use std::path::Path;
 
@@ -11,9 +12,9 @@ use crate::process::{command, have, output, run};
 pub(crate) struct Need {
     /// The program, as found in `PATH`.
     pub(crate) program: &'static str,
-    /// Debian's package that has it; `None` when Debian's version is too old to be of use.
+    /// The Debian package, or `None` if Debian's version is too old.
     pub(crate) package: Option<&'static str>,
-    /// What it is needed for, for the message that names it.
+    /// The program's purpose, shown when it is missing.
     pub(crate) why: &'static str,
 }
 
@@ -33,13 +34,13 @@ impl Need {
     }
 }
 
-/// Whether packages can be installed here: Debian (or a child of it), as root.
+/// Returns whether this process runs as root on Debian or a derivative.
 pub(crate) fn can_install() -> bool {
     Path::new("/etc/debian_version").exists()
         && output(command("id").arg("-u")).is_ok_and(|uid| uid == "0")
 }
 
-/// Sees to it that all programs are there: installs what can be, fails naming the rest.
+/// Installs missing programs where possible and fails with a list of the rest.
 pub(crate) fn ensure(needs: &[Need]) -> Result<()> {
     let missing = |needs: &[Need]| -> Vec<Need> {
         needs.iter().filter(|need| !have(need.program)).copied().collect()
@@ -55,8 +56,8 @@ pub(crate) fn ensure(needs: &[Need]) -> Result<()> {
     Ok(())
 }
 
-/// `apt-get install`, after an update: package lists on a new machine may be empty or old.
-/// Fails elsewhere than on Debian as root, naming the packages.
+/// Runs `apt-get install` after an update, since package lists may be empty or stale. Fails unless
+/// running as root on Debian.
 pub(crate) fn install(packages: &[&str]) -> Result<()> {
     if !can_install() {
         bail!("missing on this machine: Debian's {}, or what is like it", packages.join(", "));
@@ -85,14 +86,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn says_what_is_missing_why_and_where_it_is() {
+    fn reports_missing_program_with_purpose_and_package() {
         let need = Need::debian("no-such-program", "no-such-package", "to be missed");
         let text = describe(&[need]);
         assert!(text.contains("no-such-program (to be missed), Debian's package no-such-package"));
     }
 
     #[test]
-    fn asks_for_nothing_when_everything_is_there() {
+    fn succeeds_when_all_programs_are_installed() {
         assert!(ensure(&[Need::elsewhere("sh", "every script")]).is_ok());
     }
 }

@@ -1,4 +1,4 @@
-//! Running other programs: each is shown before it runs, and its failure names it.
+//! Subprocess helpers that echo each command and include it in errors.
 
 use std::ffi::OsStr;
 use std::fmt::Write as _;
@@ -9,16 +9,15 @@ use anyhow::{Context, Result, bail};
 
 use crate::workspace;
 
-/// A command that runs in the root of the clone.
+/// Creates a command that runs in the repository root.
 pub(crate) fn command(program: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new(program);
     command.current_dir(workspace::root());
     command
 }
 
-/// The cargo that runs us, without what it told us of ourselves: some build scripts (ring's) are
-/// run anew, and all that stands on them is, when these variables differ from those of a cargo that
-/// somebody starts by hand.
+/// Creates a cargo command without the variables that cargo set for `xtask`. If they differ from a
+/// manual invocation, some build scripts (ring's) rerun and their dependents are rebuilt.
 pub(crate) fn cargo() -> Command {
     let mut cargo = command(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     for (name, _) in std::env::vars_os() {
@@ -47,7 +46,7 @@ pub(crate) fn suite(name: &str, features: &[&str]) -> Command {
     cargo
 }
 
-/// Shows the command, runs it with our own output, and fails if it fails.
+/// Echoes and runs the command with inherited output. Fails on a non-zero exit status.
 pub(crate) fn run(command: &mut Command) -> Result<()> {
     println!("$ {}", shown(command));
     let status = command.status().with_context(|| format!("cannot start `{}`", shown(command)))?;
@@ -57,7 +56,7 @@ pub(crate) fn run(command: &mut Command) -> Result<()> {
     Ok(())
 }
 
-/// Runs the command silently and gives its standard output, trimmed; fails with its standard error.
+/// Runs the command silently and returns its trimmed stdout. Errors include its stderr.
 pub(crate) fn output(command: &mut Command) -> Result<String> {
     let output = command
         .stdin(Stdio::null())
@@ -70,8 +69,7 @@ pub(crate) fn output(command: &mut Command) -> Result<String> {
     Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }
 
-/// Whether a program of this name is in `PATH` (or in the folders where Debian keeps root's
-/// programs).
+/// Returns whether `program` is in `PATH` or Debian's `sbin` directories.
 pub(crate) fn have(program: &str) -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&path)
@@ -79,7 +77,7 @@ pub(crate) fn have(program: &str) -> bool {
         .any(|dir| dir.join(program).is_file())
 }
 
-/// The command as somebody would type it, paths inside the clone made relative.
+/// Formats the command for display, with paths relative to the repository root.
 fn shown(command: &Command) -> String {
     let root = workspace::root();
     let mut text = String::new();

@@ -13,10 +13,10 @@ use crate::crds::write_or_check;
 use crate::process::{command, output};
 use crate::workspace;
 
-/// Writes `docs/reference/*.md`; with `check`, only says whether they are fresh.
+/// Writes `docs/reference/*.md` or, with `check`, verifies that the pages are up to date.
 ///
 /// # Errors
-/// If a page cannot be made or written, or, with `check`, is stale.
+/// If a page cannot be generated or written, or, with `check`, is stale.
 pub(crate) fn run(check: bool) -> Result<()> {
     let folder = workspace::root().join("docs/reference");
     // This also builds the examples that print pages.
@@ -30,7 +30,7 @@ pub(crate) fn run(check: bool) -> Result<()> {
     write_or_check(&folder.join("streams.md"), &printed("streams_reference")?, check, "generate")
 }
 
-/// The page that an example prints, so that `xtask` need not depend on its package.
+/// Runs an example that prints a page, so that `xtask` need not depend on its package.
 fn printed(example: &str) -> Result<String> {
     let program = workspace::target_dir().join("debug/examples").join(example);
     let page = output(&mut command(program)).with_context(|| format!("failed to run {example}"))?;
@@ -98,7 +98,7 @@ fn kind(page: &mut String, definition: &CustomResourceDefinition) {
     }
 }
 
-/// A row for each field below `path`, in the order of their names.
+/// Appends a row for each field under `path`, sorted by name.
 fn fields(page: &mut String, path: &str, schema: &JSONSchemaProps) {
     for (name, field) in schema.properties.iter().flatten() {
         let path = format!("{path}.{name}");

@@ -1,4 +1,4 @@
-//! `cargo xtask registry`: the schema registry beside Apicurio Registry and Flink's Avro
+//! `cargo xtask registry`: tests the schema registry against Apicurio Registry and Flink's Avro
 //! serializers.
 
 use anyhow::Result;

@@ -1,4 +1,4 @@
-//! `cargo xtask sim`: quorums and whole clusters from any number of seeds, over all cores.
+//! `cargo xtask sim`: runs seeded quorum and cluster simulations on all cores.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -6,22 +6,21 @@ use anyhow::Result;
 
 use crate::process::{cargo, run};
 
-/// Runs between two choices of a first seed do not overlap, unless more than this many seeds are
-/// asked for a second.
+/// Default seed ranges do not overlap unless runs use more than this many seeds per second.
 const SEEDS_A_SECOND: u64 = 1_000;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Seeds of each scenario
+    /// Number of seeds per scenario
     #[arg(long, value_name = "N", default_value_t = 100)]
     seeds: u64,
-    /// The first seed; fresh ones when absent
+    /// First seed; by default, each run uses new seeds
     #[arg(long, value_name = "SEED")]
     first: Option<u64>,
-    /// Only this scenario; `quorum` is one, too
+    /// Run only this scenario; `quorum` is also accepted
     #[arg(long, value_name = "NAME")]
     scenario: Option<String>,
-    /// Look for the bugs that are planted on purpose instead, each in as many seeds
+    /// Search for deliberately injected bugs instead, with the same number of seeds for each
     #[arg(long)]
     bugs: bool,
 }

@@ -1,20 +1,18 @@
-//! Where things are: the clone, the cache outside it, cargo's target folder.
+//! Paths of the repository, the external cache and cargo's target directory.
 
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 pub(crate) use e2e::install::cache_dir;
 
-/// The root of the clone.
 pub(crate) fn root() -> PathBuf {
-    // Cargo sets the variable at run time; the value at compile time serves a binary started by
-    // hand.
+    // Cargo sets the variable at run time. Fall back to the compile-time value when run directly.
     let xtask = std::env::var_os("CARGO_MANIFEST_DIR")
         .map_or_else(|| PathBuf::from(env!("CARGO_MANIFEST_DIR")), PathBuf::from);
     xtask.parent().map(Path::to_path_buf).unwrap_or(xtask)
 }
 
-/// Cargo's target folder: `$CARGO_TARGET_DIR`, or `target` in the clone.
+/// Returns `$CARGO_TARGET_DIR`, or `target` in the repository.
 pub(crate) fn target_dir() -> PathBuf {
     match std::env::var_os("CARGO_TARGET_DIR") {
         Some(dir) if !dir.is_empty() => root().join(dir),

@@ -5,12 +5,7 @@ use storage::Log;
 use crate::{Assignment, Changed, Replica, Rules};
 
 impl Replica {
-    /// Creates a replica from a freshly opened, durable log and its checkpointed `high_watermark`.
-    ///
-    /// A sole replica treats its whole log as committed. Others trust only the checkpoint, since
-    /// later records may yet be truncated.
-    ///
-    /// Assumes an empty ELR, see [`Replica::open`].
+    /// Like [`Replica::open`], with an empty ELR.
     #[deprecated(since = "0.2.0", note = "use `Replica::open`")]
     pub fn new(
         node_id: i32,

@@ -99,7 +99,10 @@ impl ServeError {
 }
 
 impl Replica {
-    /// Like [`Replica::new`], with the eligible leader replicas (KIP-966).
+    /// Creates a replica from a freshly opened, durable log and its checkpointed `high_watermark`.
+    ///
+    /// A sole replica treats its whole log as committed. Others trust only the checkpoint, since
+    /// later records may yet be truncated. `eligible` lists the eligible leader replicas (KIP-966).
     pub fn open(
         node_id: i32,
         mut log: Log,

@@ -1,4 +1,4 @@
-//! [`Budget`]: the memory that all connections together have for large requests that are being received (`queued.max.request.bytes`).
+//! [`Budget`]: shared memory for receiving large requests (`queued.max.request.bytes`).
 //!
 //! A connection whose buffer cannot grow is not read, which applies TCP backpressure. Partial
 //! frames could then deadlock, so the longest waiter in each pool may exceed the budget to finish

@@ -1,4 +1,4 @@
-//! [`Deadlines`]: when a connection has taken too long. It has no clock and no socket.
+//! [`Deadlines`]: connection timeouts, without I/O.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! [`Replies`]: what a connection owes its client, in the order of the requests.
+//! [`Replies`]: pending responses in request order.
 
 use std::collections::VecDeque;
 use std::task::{Context, Poll};

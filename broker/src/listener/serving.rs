@@ -1,4 +1,4 @@
-//! [`Serving`]: what a connection's task does from the accept to the end.
+//! [`Serving`]: the lifecycle of a connection task.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! [`Lanes`]: what waits to be sent to other brokers.
+//! [`Lanes`]: outgoing queues per broker.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, HashSet};

@@ -1,4 +1,4 @@
-//! [`ClientConfig`]: where the cluster is and how long to try.
+//! [`ClientConfig`]: bootstrap addresses, timeouts and retries.
 
 use std::time::Duration;
 

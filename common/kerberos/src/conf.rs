@@ -1,4 +1,4 @@
-//! [`Conf`]: what is used of `krb5.conf`.
+//! [`Conf`]: the supported subset of `krb5.conf`.
 
 use crate::SECOND;
 

@@ -1,4 +1,4 @@
-//! [`Reloading`]: what is made from key stores, trust stores or a keytab, made anew when their files change.
+//! [`Reloading`]: a value that is rebuilt when its key store, trust store or keytab changes.
 
 use std::fmt;
 use std::os::unix::fs::MetadataExt;

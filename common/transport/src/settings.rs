@@ -1,4 +1,4 @@
-//! [`Properties`]: Kafka's keys, and what is wrong with one.
+//! [`Properties`]: Kafka's configuration keys and their errors.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;

@@ -11,7 +11,6 @@ use crate::config::{self, Settings};
 use crate::writer::Encoding;
 use crate::{FileError, FileReader, FileWriter, Next, avro, lines, parquet};
 
-/// Number of cached schema plans.
 const KEPT_PLANS: usize = 16;
 
 /// The format selected by `format.class`.
@@ -144,7 +143,6 @@ impl FileFormat {
     }
 }
 
-/// Returns the cached plan for the schema, or creates one.
 fn kept<P>(
     plans: &Plans<P>,
     schema: Option<&Schema>,

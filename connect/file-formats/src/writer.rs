@@ -31,7 +31,6 @@ pub(crate) trait Encoding: Debug + Send + Sync {
     /// Appends any pending header and the block, if non-empty. Frees the block's memory.
     fn end_block(&mut self, out: &mut Vec<u8>) -> Result<(), FileError>;
 
-    /// Appends the file trailer.
     fn end_file(self: Box<Self>, _out: &mut Vec<u8>) -> Result<(), FileError> {
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! [`Compatibility`]: what happens when a value has another schema than its file.
+//! [`Compatibility`]: the handling of schema changes within a file.
 
 use connect_api::config::{ConfigProblem, Parsed};
 use connect_api::{Schema, SchemaAndValue};
@@ -8,11 +8,11 @@ use crate::{keys, projection};
 /// The values of `schema.compatibility`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Compatibility {
-    /// Each change of the schema begins a file.
+    /// Every schema change starts a new file.
     None,
-    /// A newer version begins a file, and an older one is projected.
+    /// A newer version starts a new file, and an older one is projected.
     Backward,
-    /// An older version begins a file, and a newer one is projected.
+    /// An older version starts a new file, and a newer one is projected.
     Forward,
     /// As `Backward`.
     Full,

@@ -1,4 +1,4 @@
-//! [`Places`]: records that follow each other mostly have the same folder, whose path is then made once.
+//! [`Places`]: caches the directory that consecutive records share.
 
 use connect_api::{DataError, SinkRecord};
 
@@ -8,7 +8,6 @@ use crate::{Layout, Place};
 #[derive(Debug, Default)]
 pub struct Places {
     topic: String,
-    /// The number of the cached location.
     number: Option<i64>,
     place: Place,
 }

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use crate::format::FormatError;
 
-/// Number of steps between clock reads.
 const STEPS_PER_READING: u8 = 16;
 
 #[derive(Clone, Copy)]

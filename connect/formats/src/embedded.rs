@@ -78,7 +78,6 @@ pub(crate) fn integer<N: TryFrom<i128>>(json: &Json) -> Option<N> {
     whole.try_into().ok()
 }
 
-/// Writes items between brackets, with commas.
 pub(crate) fn put_list<T>(
     out: &mut Vec<u8>,
     [open, close]: [u8; 2],

@@ -94,10 +94,10 @@ pub trait Decoder: Debug + Send + Sync {
 /// An error converting a schema or value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FormatError {
-    /// No value of this schema can be translated.
+    /// No value of this schema can be converted.
     #[error("{0}")]
     Schema(String),
-    /// This value cannot be translated; others may be.
+    /// This value cannot be converted, but others may be.
     #[error("{0}")]
     Data(String),
     #[error("field \"{0}\": {1}")]

@@ -18,7 +18,6 @@ pub(crate) fn simple(name: &str, scrubbing: bool) -> Result<String, FormatError>
     }
 }
 
-/// A name with dots between its parts.
 pub(crate) fn dotted(
     name: &str,
     part: impl Fn(&str) -> Result<String, FormatError>,

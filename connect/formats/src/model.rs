@@ -41,7 +41,6 @@ pub(crate) fn text_of(json: &Json) -> String {
     json.as_str().map_or_else(|| json.to_string(), str::to_owned)
 }
 
-/// The attribute of this name, if it is a number of 32 bits.
 pub(crate) fn int(attributes: &Map<String, Json>, name: &str) -> Option<i32> {
     attributes.get(name)?.as_i64()?.try_into().ok()
 }
@@ -65,7 +64,6 @@ pub(crate) fn member(union: &Struct) -> Option<(usize, &Value)> {
     union.values().iter().enumerate().find(|(_, value)| !value.is_null())
 }
 
-/// An integer as a value of an integer type.
 pub(crate) fn integer(type_: Type, number: i64) -> Result<Value, FormatError> {
     let value = match type_ {
         Type::Int8 => number.try_into().map(Value::Int8),
@@ -76,7 +74,6 @@ pub(crate) fn integer(type_: Type, number: i64) -> Result<Value, FormatError> {
     value.map_err(|_| FormatError::data(format!("the number is too large for an {type_}")))
 }
 
-/// The number in a value of any integer type.
 pub(crate) fn as_integer(value: &Value) -> Option<i64> {
     match *value {
         Value::Int8(number) => Some(number.into()),

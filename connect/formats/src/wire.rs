@@ -54,7 +54,7 @@ pub fn prefix(id: i32) -> [u8; 5] {
 /// prefix.
 ///
 /// # Errors
-/// When neither names a schema.
+/// If neither a header nor a prefix holds a schema ID.
 pub fn split(
     role: Role,
     headers: &[RawHeader],
@@ -63,7 +63,7 @@ pub fn split(
     match headers.iter().rfind(|(name, _)| *name == header_name(role)) {
         Some((_, Some(header))) => read_id(header).map(|(id, length)| match &header[length..] {
             [] => (id, bytes.clone()),
-            // Protobuf's message indexes follow the id wherever that is.
+            // Protobuf's message indexes follow the ID, even in a header.
             indexes => (id, [indexes, bytes].concat().into()),
         }),
         _ => read_id(bytes).map(|(id, length)| (id, bytes.slice(length..))),

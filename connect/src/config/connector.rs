@@ -69,7 +69,6 @@ pub(crate) fn one_of_any_case(text: &str, words: &[&str]) -> Result<(), String> 
     Err(format!("String must be one of (case insensitive): {}", words.join(", ")))
 }
 
-/// Returns whether the key's value is `word`, ignoring case.
 pub(crate) fn is_word(parsed: &super::Parsed, key: &str, word: &str) -> bool {
     parsed.text(key).is_some_and(|text| text.eq_ignore_ascii_case(word))
 }

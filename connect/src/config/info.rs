@@ -91,7 +91,6 @@ impl ConfigInfos {
         ConfigInfos::with_problems(name, def, config, problems)
     }
 
-    /// The keys of `def` with their values in `config`, and these problems.
     pub(crate) fn with_problems(
         name: &str,
         def: &ConfigDef,

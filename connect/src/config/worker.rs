@@ -82,7 +82,6 @@ pub fn worker_def() -> ConfigDef {
         .extend(rest_def())
 }
 
-/// The keys of the REST API.
 fn rest_def() -> ConfigDef {
     ConfigDef::new()
         .define(ConfigKey::optional(http_login::AUTHENTICATION, ConfigType::String).doc(

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 
-/// Something that can be measured.
+/// A broker implementation under test.
 pub(crate) trait Subject {
     /// Name in the table.
     fn name(&self) -> &'static str;
@@ -15,13 +15,13 @@ pub(crate) trait Subject {
     fn start(&self, folder: &Path, plan: &Plan) -> Result<Cluster>;
 }
 
-/// Which brokers are started. Their ids are 1, 2, 3 and so on.
+/// The brokers to start, with ids from 1.
 #[derive(Debug, Clone)]
 pub(crate) struct Plan {
     pub(crate) nodes: usize,
     /// Broker settings that both subjects get.
     pub(crate) settings: Vec<(&'static str, String)>,
-    /// Those of a single broker beside its plain one.
+    /// Additional listeners of a single broker.
     pub(crate) listeners: Vec<Listener>,
 }
 
@@ -33,7 +33,7 @@ pub(crate) struct Listener {
 }
 
 impl Plan {
-    /// One broker as it is shipped.
+    /// One broker with default settings.
     pub(crate) fn single() -> Self {
         Self { nodes: 1, settings: Vec::new(), listeners: Vec::new() }
     }
@@ -43,7 +43,7 @@ impl Plan {
         Self { nodes: 3, settings: vec![("min.insync.replicas", "2".to_owned())], ..Self::single() }
     }
 
-    /// Replicas of every topic.
+    /// Returns the replication factor.
     pub(crate) fn replicas(&self) -> usize {
         self.nodes
     }
@@ -72,7 +72,7 @@ pub(crate) struct Server {
     child: Child,
 }
 
-/// How long a broker may take to end after SIGTERM before it is killed.
+/// Grace period between SIGTERM and SIGKILL.
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Server {
@@ -81,7 +81,7 @@ impl Server {
         Ok(Self { id, address: format!("127.0.0.1:{port}"), command, child })
     }
 
-    /// Starts the process again over its old data.
+    /// Restarts the process with its existing data.
     fn respawn(&mut self) -> Result<()> {
         self.child = self.command.spawn().context("failed to start a broker again")?;
         Ok(())
@@ -116,7 +116,7 @@ impl Server {
         Ok(())
     }
 
-    /// As `kill -9`.
+    /// Sends SIGKILL.
     pub(crate) fn kill(&mut self) -> Result<()> {
         self.child.kill()?;
         self.child.wait()?;
@@ -143,7 +143,7 @@ pub(crate) fn memory_of(process: u32, name: &str) -> Result<u64> {
     Ok(kib * 1024)
 }
 
-/// `VmHWM` counts from now on.
+/// Resets `VmHWM`.
 pub(crate) fn reset_peak(process: u32) -> Result<()> {
     // Documented in proc(5): 5 resets the peak.
     Ok(std::fs::write(format!("/proc/{process}/clear_refs"), "5")?)
@@ -156,7 +156,7 @@ pub(crate) fn cpu_seconds_of(process: u32) -> Result<f64> {
     cpu_seconds_in(&stat)
 }
 
-/// The same from the text of a process's or a thread's `stat`.
+/// Parses CPU seconds from a process's or thread's `stat`.
 pub(crate) fn cpu_seconds_in(stat: &str) -> Result<f64> {
     // The command's name may hold spaces; the fields that count follow its closing parenthesis.
     let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or("").split_whitespace().collect();
@@ -167,11 +167,11 @@ pub(crate) fn cpu_seconds_in(stat: &str) -> Result<f64> {
     Ok((ticks(11)? + ticks(12)?) / per_second)
 }
 
-/// Running brokers that make a cluster.
+/// A running cluster.
 #[derive(Debug)]
 pub(crate) struct Cluster {
     pub(crate) servers: Vec<Server>,
-    /// Where clients begin: all of them.
+    /// Addresses of all brokers.
     pub(crate) bootstrap: String,
     /// When the first process was started.
     pub(crate) started: Instant,
@@ -193,7 +193,7 @@ impl Cluster {
         self.servers.iter().map(|server| memory_of(server.pid(), "VmRSS")).sum()
     }
 
-    /// From now on [`Cluster::peak_bytes`] counts; gives the resident memory at this moment.
+    /// Resets [`Cluster::peak_bytes`] and returns the current resident memory.
     pub(crate) fn begin_peak(&self) -> Result<u64> {
         self.servers.iter().try_for_each(|server| reset_peak(server.pid()))?;
         self.rss_bytes()
@@ -204,7 +204,7 @@ impl Cluster {
         self.servers.iter().map(|server| memory_of(server.pid(), "VmHWM")).sum()
     }
 
-    /// Fails when a process has ended by itself.
+    /// Fails if a process exited unexpectedly.
     pub(crate) fn check_alive(&mut self) -> Result<()> {
         for server in &mut self.servers {
             if let Some(status) = server.child.try_wait()? {
@@ -214,15 +214,15 @@ impl Cluster {
         Ok(())
     }
 
-    /// Asks the processes to end, and kills those that do not.
+    /// Terminates the processes, killing those that do not exit.
     pub(crate) fn stop(&mut self) -> Result<()> {
-        // The last two have nobody to give leaderships to: asking one after the other would only
-        // wait for that.
+        // Signal all brokers together: the last two cannot transfer leadership and would each wait
+        // for it.
         self.servers.iter_mut().try_for_each(Server::ask_to_end)?;
         self.servers.iter_mut().try_for_each(Server::wait_for_end)
     }
 
-    /// Stops all and starts them again over their data.
+    /// Restarts all brokers with their existing data.
     pub(crate) fn restart(&mut self) -> Result<()> {
         self.stop()?;
         self.started = Instant::now();
@@ -230,7 +230,7 @@ impl Cluster {
     }
 }
 
-/// Ports that were free a moment ago, each another one.
+/// Returns distinct ports that were free at the time of the call.
 pub(crate) fn free_ports(count: usize) -> Result<Vec<u16>> {
     let held: std::io::Result<Vec<_>> =
         (0..count).map(|_| TcpListener::bind("127.0.0.1:0")).collect();

@@ -22,7 +22,7 @@ pub(crate) fn spread(figures: &[f64]) -> Option<Spread> {
     Some(Spread { median, min, max })
 }
 
-/// Ratios `a / b`, run by run: the machine drifts, two runs beside each other drift together.
+/// Returns `a / b` per run. Pairing adjacent runs cancels machine drift.
 pub(crate) fn ratios(a: &[f64], b: &[f64]) -> Vec<f64> {
     a.iter().zip(b).filter(|(_, b)| **b > 0.0).map(|(a, b)| a / b).collect()
 }

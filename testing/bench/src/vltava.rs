@@ -1,6 +1,6 @@
-//! `vltava broker` as a subject. Like Kafka here, it answers before the disk has the bytes
-//! (`log.flush.before.ack=false`); its own default, which waits for the disk, is the third subject
-//! that a reader may want: `--row` and a config of one's own show it.
+//! `vltava broker` as a subject. To match Kafka, it acknowledges before flushing
+//! (`log.flush.before.ack=false`). Use `--row` and a custom config to measure its default, which
+//! flushes first.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -10,19 +10,18 @@ use anyhow::{Context, Result, ensure};
 
 use crate::server::{Cluster, Plan, Server, Subject, free_ports};
 
-/// Brokers that are started one by one, those that come later to the cluster of the first.
+/// A cluster to which brokers are added incrementally.
 #[derive(Debug)]
 pub(crate) struct Growing<'a> {
     vltava: &'a Vltava,
     folder: &'a Path,
     properties: String,
-    /// Of Kafka's listener and of the admin port, by broker.
+    /// Kafka and admin ports of each broker.
     ports: Vec<(u16, u16)>,
 }
 
 impl<'a> Growing<'a> {
-    /// Room for so many brokers with their data in `folder`; those of the plan are there from the
-    /// beginning, and vote.
+    /// Prepares a cluster in `folder`. The plan's brokers are the initial members and voters.
     pub(crate) fn new(
         vltava: &'a Vltava,
         folder: &'a Path,
@@ -45,7 +44,7 @@ impl<'a> Growing<'a> {
         .collect()
     }
 
-    /// Where the admin ports of all brokers are, also of those that have not been started.
+    /// Returns the admin addresses of all brokers, started or not.
     pub(crate) fn admin_addresses(&self) -> Vec<String> {
         self.ports.iter().map(|(_, admin)| format!("127.0.0.1:{admin}")).collect()
     }
@@ -56,7 +55,7 @@ pub(crate) struct Vltava {
     binary: PathBuf,
 }
 
-/// Any id serves; the brokers of a cluster must agree on it.
+/// An arbitrary id shared by all brokers.
 const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 
 impl Vltava {
@@ -89,7 +88,7 @@ impl Vltava {
         command
     }
 
-    /// What the brokers of a cluster are given beyond `plan`.
+    /// Returns the cluster settings needed in addition to `plan`.
     fn properties(plan: &Plan, ports: &[u16]) -> String {
         let mut text = format!("log.flush.before.ack=false\n{}", plan.properties());
         if !plan.listeners.is_empty() {
@@ -107,7 +106,7 @@ impl Vltava {
         text
     }
 
-    /// Starts a broker with its data and its log in a folder of its own.
+    /// Starts a broker with a dedicated data and log directory.
     fn spawn(
         &self,
         id: i32,

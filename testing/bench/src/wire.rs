@@ -1,5 +1,4 @@
-//! A client of a few requests over a socket of our own, for what has to be measured without a
-//! client's own delays.
+//! A minimal blocking client for measurements that must exclude client delays.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -30,14 +29,12 @@ const LIST_OFFSETS_VERSION: i16 = 5;
 pub(crate) const PRODUCE_VERSION: i16 = 9;
 pub(crate) const METADATA_VERSION: i16 = 9;
 const ALTER_CONFIGS_VERSION: i16 = 1;
-/// Kafka's number for topics among what has settings.
+/// Kafka's config resource type for topics.
 const TOPIC_RESOURCE: i8 = 2;
-/// Longest wait for an answer.
+/// Response timeout.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// What a broker may take for a request.
 const REQUEST_TIMEOUT_MS: i32 = 30_000;
 
-/// A connection.
 #[derive(Debug)]
 pub(crate) struct Wire(TcpStream);
 
@@ -58,8 +55,7 @@ impl Wire {
         Ok(frame::decode_response::<R>(Bytes::from(body), version)?.1)
     }
 
-    /// Asks for a topic whose partitions all have these replicas, the first one as leader; gives
-    /// the error code.
+    /// Creates a topic on `replicas`, the first being the leader. Returns the error code.
     pub(crate) fn create(&mut self, topic: &str, partitions: i32, replicas: &[i32]) -> Result<i16> {
         let broker_ids = replicas.to_vec();
         let assign = |partition_index| CreatableReplicaAssignment {
@@ -76,7 +72,7 @@ impl Wire {
         self.create_topic(topic)
     }
 
-    /// Asks for a topic whose replicas the brokers place; gives the error code.
+    /// Creates a topic with automatic placement. Returns the error code.
     pub(crate) fn create_anywhere(
         &mut self,
         topic: &str,
@@ -91,7 +87,7 @@ impl Wire {
         })
     }
 
-    /// Asks for a topic of one replica with settings of its own; gives the error code.
+    /// Creates a single-replica topic with custom configs. Returns the error code.
     pub(crate) fn create_with(
         &mut self,
         topic: &str,
@@ -111,7 +107,7 @@ impl Wire {
         })
     }
 
-    /// Where a topic's first partition ends; -1 if the broker cannot say.
+    /// Returns the end offset of partition 0, or -1 if unknown.
     pub(crate) fn end_offset(&mut self, topic: &str) -> Result<i64> {
         let partitions = vec![ListOffsetsPartition { timestamp: -1, ..Default::default() }];
         let topics = vec![ListOffsetsTopic { name: Str::copy(topic), partitions }];
@@ -121,7 +117,7 @@ impl Wire {
         Ok(partition.context("no partition in the answer")?.offset)
     }
 
-    /// Changes a setting of a topic; gives the error code.
+    /// Sets a topic config. Returns the error code.
     pub(crate) fn set(&mut self, topic: &str, name: &str, value: &str) -> Result<i16> {
         let (name, value) = (Str::copy(name), Some(Str::copy(value)));
         let request = IncrementalAlterConfigsRequest {
@@ -147,12 +143,12 @@ impl Wire {
         Ok(answer.topics.first().context("an answer without the topic")?.error_code)
     }
 
-    /// Writes a record to each of the partitions, with acks=all; gives their error codes.
+    /// Produces a record to each partition with acks=all. Returns the error codes.
     pub(crate) fn produce(&mut self, topic: &str, partitions: &[i32]) -> Result<Vec<(i32, i16)>> {
         self.produce_batch(topic, partitions, &one_batch(b"first")?)
     }
 
-    /// The same with a batch of one's own.
+    /// Like `produce`, with a caller-supplied batch.
     pub(crate) fn produce_batch(
         &mut self,
         topic: &str,
@@ -176,13 +172,13 @@ impl Wire {
         Ok(topic.partition_responses.iter().map(|data| (data.index, data.error_code)).collect())
     }
 
-    /// How many brokers this one knows to be there.
+    /// Returns the number of brokers in the metadata.
     pub(crate) fn brokers(&mut self) -> Result<usize> {
         let request = MetadataRequest { topics: Some(Vec::new()), ..Default::default() };
         Ok(self.call(METADATA_VERSION, &request)?.brokers.len())
     }
 
-    /// What the broker knows of the topic's partitions.
+    /// Returns the topic's partition metadata.
     pub(crate) fn partitions(&mut self, topic: &str) -> Result<Vec<MetadataResponsePartition>> {
         let name = Some(Str::copy(topic));
         let request = MetadataRequest {

@@ -1,4 +1,4 @@
-//! Certificates for tests: an authority, what it signs, and Kafka's keys for both.
+//! Test CAs, certificates and the matching Kafka properties.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -7,10 +7,10 @@ use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, IsCa, KeyPair,
 };
 
-/// Kafka's keys and their values.
+/// Kafka configuration properties.
 pub type Properties = BTreeMap<String, String>;
 
-/// An authority with a new key.
+/// A certificate authority with a generated key.
 #[derive(Debug)]
 pub struct Authority(CertifiedIssuer<'static, KeyPair>);
 
@@ -21,7 +21,7 @@ pub struct Certified {
     pub certificate_pem: String,
     /// The key, in PKCS#8.
     pub key_pem: String,
-    /// The certificate of the authority that its owner trusts: at first the one that signed it.
+    /// The trusted CA certificate, initially the issuer's.
     pub trusted_pem: String,
 }
 
@@ -34,12 +34,12 @@ impl Authority {
         Self(CertifiedIssuer::self_signed(params, key).expect("an authority"))
     }
 
-    /// Its certificate.
+    /// Returns the CA certificate.
     pub fn pem(&self) -> String {
         self.0.pem()
     }
 
-    /// The keys of a client that trusts it and has no certificate.
+    /// Returns the properties of a client that trusts this CA and has no certificate.
     pub fn trust(&self) -> Properties {
         properties(&[("ssl.truststore.type", "PEM"), ("ssl.truststore.certificates", &self.pem())])
     }
@@ -59,7 +59,7 @@ impl Authority {
         self.server_at(name, &[])
     }
 
-    /// As [`Self::server`], but it expired long ago.
+    /// Like [`Self::server`], but expired.
     pub fn expired(&self, name: &str) -> Certified {
         let mut params = params(name, &["localhost", "127.0.0.1"]);
         params.not_after = rcgen::date_time_ymd(2001, 1, 1);
@@ -74,12 +74,12 @@ impl Authority {
 }
 
 impl Certified {
-    /// The same for an owner who trusts another authority.
+    /// Replaces the trusted CA.
     pub fn trusting(self, authority: &Authority) -> Self {
         Self { trusted_pem: authority.pem(), ..self }
     }
 
-    /// Key store and trust store as PEM in the values.
+    /// Returns properties with the key store and trust store as inline PEM.
     pub fn inline(&self) -> Properties {
         properties(&[
             ("ssl.keystore.type", "PEM"),
@@ -90,8 +90,8 @@ impl Certified {
         ])
     }
 
-    /// Writes `keystore.pem` and `truststore.pem` into a folder, over those that are there, and
-    /// names them.
+    /// Writes or overwrites `keystore.pem` and `truststore.pem` in `folder`, and returns properties
+    /// that refer to them.
     pub fn files(&self, folder: &Path) -> Properties {
         std::fs::create_dir_all(folder).expect("a folder");
         let write = |name: &str, text: &str| {
@@ -109,12 +109,12 @@ impl Certified {
     }
 }
 
-/// Pairs as [`Properties`].
+/// Converts pairs to [`Properties`].
 pub fn properties(pairs: &[(&str, &str)]) -> Properties {
     pairs.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect()
 }
 
-/// Properties with further pairs.
+/// Adds `more` to the properties.
 pub fn with(mut first: Properties, more: &[(&str, &str)]) -> Properties {
     first.extend(properties(more));
     first

@@ -1,7 +1,6 @@
 //! A real broker in a test's own process, for the tests of crates that are its clients.
 //!
-//! It must not know those crates. It is a dev-dependency only, and panics where a test cannot go
-//! on.
+//! It must not depend on those crates. It is only a dev-dependency and panics on errors.
 
 pub mod certificates;
 pub mod protected;
@@ -17,14 +16,14 @@ use tempfile::TempDir;
 
 use watchdog::Watchdog;
 
-/// No test of a client is about a power failure, or about many groups.
+/// Settings for speed: client tests involve neither power failures nor many groups.
 const QUICK: [(&str, &str); 4] = [
     ("group.initial.rebalance.delay.ms", "0"),
     ("log.flush.before.ack", "false"),
     ("offsets.topic.num.partitions", "3"),
     ("transaction.state.log.num.partitions", "3"),
 ];
-/// How long the folder or the port of a stopped broker may be in use by somebody else.
+/// How long to wait for a stopped broker's directory or port to become free.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 const START_BACK_OFF: Duration = Duration::from_millis(20);
 
@@ -39,7 +38,7 @@ pub struct TestBroker {
 }
 
 impl TestBroker {
-    /// Starts a broker with these configs, beside those that make tests quick.
+    /// Starts a broker with `configs` in addition to the test defaults.
     pub async fn start(configs: &[(&str, &str)]) -> Self {
         let data = TempDir::new().expect("a temporary folder");
         let local = BrokerConfig::local(data.path());
@@ -49,7 +48,7 @@ impl TestBroker {
         Self { handle: Some(handle), config, data, _watchdog: Watchdog::start() }
     }
 
-    /// Its address, also while it is stopped.
+    /// Returns the address, even while stopped.
     pub fn addr(&self) -> SocketAddr {
         self.config.listen
     }
@@ -65,7 +64,7 @@ impl TestBroker {
         self.addr().to_string()
     }
 
-    /// Its log directory.
+    /// Returns the log directory.
     pub fn data_dir(&self) -> &Path {
         self.data.path()
     }

@@ -1,22 +1,22 @@
-//! A broker with TLS, SASL and ACLs, for the tests of HTTP APIs that take its logins.
+//! A broker with TLS, SASL and ACLs, for testing HTTP APIs that authenticate against it.
 
 use crate::TestBroker;
 use crate::certificates::{Authority, Properties, with};
 
 const RULE: (&str, &str) = ("ssl.principal.mapping.rules", "RULE:^CN=(.*)$/$1/");
 
-/// Its first listener wants a certificate, and `LOGIN` has SASL. `broker`, `admin` and `worker` are
-/// its super users, and `pat` has the PLAIN password `p"a:t`.
+/// A broker whose first listener requires a client certificate and whose `LOGIN` listener uses
+/// SASL. `broker`, `admin` and `worker` are super users, and `pat` has the PLAIN password `p"a:t`.
 #[derive(Debug)]
 pub struct ProtectedBroker {
     /// The broker.
     pub broker: TestBroker,
-    /// It signs all certificates.
+    /// The CA that signs all certificates.
     pub authority: Authority,
 }
 
 impl ProtectedBroker {
-    /// Starts it with these further configs.
+    /// Starts the broker with additional configs.
     pub async fn start(configs: &[(&str, &str)]) -> Self {
         let authority = Authority::new("cluster");
         let all = with(Self::configs(&authority), configs);
@@ -24,7 +24,7 @@ impl ProtectedBroker {
         Self { broker: TestBroker::start(&all).await, authority }
     }
 
-    /// Its configs.
+    /// Returns the broker's configs.
     pub fn configs(authority: &Authority) -> Properties {
         let plain = r#"org.apache.kafka.common.security.plain.PlainLoginModule required user_pat="p\"a:t";"#;
         let configs = [
@@ -41,12 +41,12 @@ impl ProtectedBroker {
         with(authority.server("broker").inline(), &configs)
     }
 
-    /// The keys of a client with a certificate of this user.
+    /// Returns client properties with a certificate for `user`.
     pub fn client_keys(&self, user: &str) -> Properties {
         with(self.authority.server(user).inline(), &[("security.protocol", "SSL")])
     }
 
-    /// The same for a worker whose API takes the cluster's logins.
+    /// Returns the properties of a worker whose API authenticates against the cluster.
     pub fn worker_keys(&self, user: &str) -> Properties {
         let handle = self.broker.handle.as_ref().expect("the broker runs");
         let login = handle.listener_addr("LOGIN").expect("a listener").to_string();

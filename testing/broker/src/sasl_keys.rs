@@ -1,4 +1,4 @@
-//! How a client reaches the listener with SASL of a [`ProtectedBroker`].
+//! Client settings for the SASL listener of a [`ProtectedBroker`].
 
 use crate::certificates::{Properties, with};
 use crate::protected::ProtectedBroker;
@@ -10,7 +10,7 @@ impl ProtectedBroker {
         handle.listener_addr("LOGIN").expect("a listener").to_string()
     }
 
-    /// The keys of a client that logs in there. `password` is escaped as JAAS wants it.
+    /// Returns SASL client properties. `password` is in JAAS-escaped form.
     pub fn login_keys(&self, mechanism: &str, user: &str, password: &str) -> Properties {
         let jaas = format!(r#"LoginModule required username="{user}" password="{password}";"#);
         let keys = [

@@ -1,4 +1,4 @@
-//! Ends a test binary in which a test waits for ever, and names that test.
+//! Aborts the test binary when a test hangs, and reports the test's name.
 
 use std::io::Write;
 use std::sync::mpsc::{self, RecvTimeoutError};

@@ -1,17 +1,17 @@
-//! What is in a file: as programs read it, and as a crash leaves it.
+//! File contents, both as read and as left by a crash.
 
 use std::ops::Range;
 
-/// Writes are torn at multiples of this: what a device writes at once.
+/// The atomic write unit. Writes tear at multiples of it.
 const SECTOR_BYTES: usize = 512;
 
-/// A file's bytes: those that survive a crash for certain, and what has been done since.
+/// A file's durable bytes and pending changes.
 #[derive(Debug, Default, Clone)]
 pub(super) struct Content {
     durable: Vec<u8>,
     pub(super) current: Vec<u8>,
     pending: Vec<Change>,
-    /// Some of it could not be written, and is in memory alone.
+    /// Whether some data failed to sync and exists only in memory.
     unwritten: bool,
 }
 
@@ -51,15 +51,14 @@ impl Content {
         }
     }
 
-    /// As Linux has it: what could not be written counts as written from then on. The program goes
-    /// on reading it, the next sync has nothing to do and succeeds.
+    /// Fails a sync as Linux does: dirty pages are marked clean and stay readable, and the next
+    /// sync succeeds.
     pub(super) fn fail_to_sync(&mut self) {
         self.pending.retain(|change| matches!(change, Change::Truncate(_)));
         self.unwritten = true;
     }
 
-    /// The program ends. Memory lets go of what could not be written, so that the next one reads
-    /// what is on the disk.
+    /// Simulates process exit, evicting data that failed to sync.
     pub(super) fn kill(&mut self) {
         if std::mem::take(&mut self.unwritten) {
             self.current.clone_from(&self.durable);

@@ -1,4 +1,4 @@
-//! How a disk is made to fail.
+//! Fault injection.
 
 use std::path::PathBuf;
 
@@ -6,7 +6,7 @@ use super::SimDisk;
 use super::state::{Meanwhile, Stop};
 
 impl SimDisk {
-    /// From now on writes fail with ENOSPC when all files together would be longer.
+    /// Makes writes fail with ENOSPC if the total file size would exceed `bytes`.
     pub fn set_capacity_bytes(&self, bytes: usize) {
         self.state.lock().capacity_bytes = bytes;
     }
@@ -16,7 +16,7 @@ impl SimDisk {
         self.state.lock().failing_syncs = count;
     }
 
-    /// After this many syncs of folders the next one finds no descriptor left (EMFILE).
+    /// Fails a directory sync with EMFILE after `count` successful ones.
     pub fn fail_dir_sync_after(&self, count: u32) {
         self.state.lock().dir_sync_fails_after = Some(count);
     }
@@ -26,72 +26,69 @@ impl SimDisk {
         self.state.lock().dir_sync_fails_after = None;
     }
 
-    /// From now on what is in this folder cannot be read (EIO), whatever process tries, or all can
-    /// be again.
+    /// Makes reads in `folder` fail with EIO for every process. `None` clears the fault.
     pub fn fail_reads_in(&self, folder: Option<PathBuf>) {
         self.state.lock().unreadable = folder;
     }
 
-    /// Whether there is a folder that cannot be read.
+    /// Returns whether a directory is unreadable.
     pub fn rejects_reads(&self) -> bool {
         self.state.lock().unreadable.is_some()
     }
 
-    /// From now on writes fail with EIO, or no longer do.
+    /// Sets whether writes fail with EIO.
     pub fn fail_writes(&self, fail: bool) {
         self.state.lock().writes_fail = fail;
     }
 
-    /// The machine stops in the middle of whatever it does: every call after this many fails.
+    /// Simulates a power failure: all calls after the next `calls` fail.
     pub fn stop_after_calls(&self, calls: u64) {
         self.state.lock().stop = Some((calls, Stop::Machine));
     }
 
-    /// The process is killed in the middle of whatever it does, and the machine goes on.
+    /// Kills the process, but not the machine, after `calls` more calls.
     pub fn kill_after_calls(&self, calls: u64) {
         self.state.lock().stop = Some((calls, Stop::Process));
     }
 
-    /// Takes back [`SimDisk::stop_after_calls`] and [`SimDisk::kill_after_calls`]: calls work
-    /// again.
+    /// Cancels [`SimDisk::stop_after_calls`] and [`SimDisk::kill_after_calls`].
     pub fn cancel_stop(&self) {
         self.state.lock().stop = None;
     }
 
-    /// Whether the machine or the process stops after some call.
+    /// Returns whether a stop or kill is scheduled.
     pub fn stops(&self) -> bool {
         self.state.lock().stop.is_some()
     }
 
-    /// Whether that moment has come: all calls fail.
+    /// Returns whether the scheduled stop has occurred, so that all calls fail.
     pub fn has_stopped(&self) -> bool {
         let state = self.state.lock();
         state.stop.is_some_and(|(calls, _)| state.calls > calls)
     }
 
-    /// Whether it is the machine that stops.
+    /// Returns whether the scheduled stop is a power failure.
     pub fn loses_power(&self) -> bool {
         self.state.lock().stop.is_some_and(|(_, stop)| stop == Stop::Machine)
     }
 
-    /// Another thread does this between two calls of the one that works now: before it next gives a
-    /// file another name.
+    /// Runs `work` just before the next rename, simulating a concurrent thread.
     pub fn before_rename(&self, work: impl FnOnce() + Send + 'static) {
         self.state.lock().meanwhile = Some(Meanwhile(Box::new(work)));
     }
 
-    /// Nothing is done meanwhile any more; whether there was something that had not been done.
+    /// Cancels the concurrent work and returns whether any was pending.
     pub fn forget_meanwhile(&self) -> bool {
         self.state.lock().meanwhile.take().is_some()
     }
 
-    /// Of 100 reads that must not wait for the disk, so many would have to.
+    /// Sets the percentage of non-blocking reads that miss the cache.
     pub fn set_cold_percent(&self, percent: u8) {
         self.state.lock().cold_percent = percent;
     }
 
-    /// Whether it is full soon, or refuses reads, syncs or writes, or has refused a read or a sync
-    /// since the start or the last crash.
+    /// Returns whether a capacity, read, sync or write fault is set, or a read or sync has failed
+    /// since the last start or crash.
     pub fn is_faulty(&self) -> bool {
         let state = self.state.lock();
         state.has_failed
@@ -102,12 +99,12 @@ impl SimDisk {
             || state.writes_fail
     }
 
-    /// A disk that lies: syncs answer without having done anything.
+    /// Makes syncs succeed without persisting anything.
     pub fn break_sync(&self) {
         self.state.lock().sync_works = false;
     }
 
-    /// Syncs do what they should again.
+    /// Restores normal syncs.
     pub fn repair_sync(&self) {
         self.state.lock().sync_works = true;
     }

@@ -29,7 +29,7 @@ impl SimFile {
     ) -> Result<T, DiskError> {
         let mut state = call(&self.state, op, &self.path)?;
         let result = if state.boot == self.boot {
-            // A file that has no name any more still has its content for those who hold it.
+            // An unlinked file remains accessible through open handles.
             f(state.inodes.entry(self.inode).or_default())
         } else {
             Err(io::Error::other("opened before the crash"))
@@ -80,7 +80,7 @@ impl DiskFile for SimFile {
             }
             let grows = (offset as usize + bytes.len()).saturating_sub(content.current.len());
             if grows > room {
-                // A real disk may have taken a part before it was full.
+                // A real disk may write partially before it fills up.
                 let part = bytes[..bytes.len().saturating_sub(grows)].to_vec();
                 content.change(Change::Write { offset: offset as usize, bytes: part });
                 return Err(io::ErrorKind::StorageFull.into());

@@ -1,9 +1,8 @@
-//! [`SimDisk`]: files in memory with what a real disk may do to them.
+//! [`SimDisk`]: an in-memory disk with fault injection.
 //!
-//! Until a file is synced its writes are pending: a crash keeps any of them, drops others, and
-//! keeps single sectors of some. Until a folder is synced its changed names are pending, in order:
-//! a crash keeps a prefix of them (a journal). A sync of one folder promises nothing of the files
-//! and folders that were made in another.
+//! Writes are pending until the file is synced: a crash may keep, drop or tear each one. Directory
+//! changes are pending until the directory is synced: a crash keeps a prefix of them, like a
+//! journal. Syncing one directory guarantees nothing about entries created in another.
 
 mod content;
 mod faults;
@@ -25,7 +24,7 @@ use content::Content;
 use file::SimFile;
 use state::{State, call};
 
-/// A disk made from a seed; clones are the same disk.
+/// A seeded, simulated disk. Clones share state.
 #[derive(Debug, Clone)]
 pub struct SimDisk {
     state: Arc<Mutex<State>>,
@@ -37,11 +36,10 @@ impl SimDisk {
         Self { state: Arc::new(Mutex::new(State::new(seed))) }
     }
 
-    /// Makes a folder that no crash takes, as the broker does with its data folder
-    /// (`Identity::establish`).
+    /// Durably creates a directory, as the broker does for its data (`Identity::establish`).
     ///
     /// # Errors
-    /// A call on the disk fails.
+    /// If a disk operation fails.
     pub fn make_durable(&self, dir: &Path) -> Result<(), DiskError> {
         self.create_dir(dir)?;
         dir.ancestors().try_for_each(|folder| self.sync_dir(folder))
@@ -57,7 +55,7 @@ impl SimDisk {
         self.state.lock().calls
     }
 
-    /// Whoever checks sees what is there even when the machine has stopped, and leaves no trace.
+    /// Runs `at` to inspect the disk without side effects, even after the machine has stopped.
     pub fn look<T>(&self, at: impl FnOnce() -> T) -> T {
         let before = {
             let state = &mut *self.state.lock();
@@ -69,8 +67,8 @@ impl SimDisk {
         seen
     }
 
-    /// A disk of its own with what would be on this one after a power failure. Its files are
-    /// copies: [`Disk::identity`] says so.
+    /// Returns an independent disk with the contents that would survive a power failure. Its files
+    /// have a different [`Disk::identity`].
     pub fn copy(&self, seed: u64) -> SimDisk {
         let state = self.state.lock();
         let copy = SimDisk::new(seed);
@@ -84,13 +82,13 @@ impl SimDisk {
         copy
     }
 
-    /// Its files pass for those of another disk, which it is a copy of.
+    /// Makes this copy report the file identities of `original`.
     pub fn pass_for(&self, original: &SimDisk) {
         let volume = original.state.lock().volume;
         self.state.lock().volume = volume;
     }
 
-    /// The power fails and comes back. Open files are gone; what was not synced is there in part.
+    /// Simulates a power cycle. Open files become invalid and unsynced data may be lost.
     pub fn crash(&self) {
         let state = &mut *self.state.lock();
         state.start_over();
@@ -102,7 +100,7 @@ impl SimDisk {
         state.inodes.retain(|inode, _| named.contains(inode));
     }
 
-    /// The process is killed: open files are gone, the system keeps what was written.
+    /// Simulates a process kill. Open files become invalid and written data is kept.
     pub fn kill(&self) {
         let state = &mut *self.state.lock();
         state.start_over();
@@ -173,7 +171,7 @@ impl Disk for SimDisk {
     fn sync_dir(&self, dir: &Path) -> Result<(), DiskError> {
         let mut state = call(&self.state, "sync directory", dir)?;
         if state.fails_dir_sync() {
-            // The system opens a folder to sync it.
+            // Syncing a directory requires opening it.
             return Err(DiskError::new("open", dir, io::Error::from_raw_os_error(24)));
         }
         if state.sync_works {

@@ -1,10 +1,10 @@
-//! Which names there are, and which of them survive a crash.
+//! Directory entries and their durability.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::path::{Path, PathBuf};
 
-/// A name: a folder, or a file's inode.
+/// A directory or a file's inode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Entry {
     Folder,
@@ -13,7 +13,7 @@ enum Entry {
 
 type Tree = BTreeMap<PathBuf, Entry>;
 
-/// The names now, those that are durable, and what has been done since, in order.
+/// Current entries, durable entries, and the ordered changes between them.
 #[derive(Debug, Default, Clone)]
 pub(super) struct Names {
     current: Tree,
@@ -29,7 +29,7 @@ enum Change {
 }
 
 impl Change {
-    /// The folder whose sync makes the change durable.
+    /// Returns the directory whose sync makes the change durable.
     fn folder(&self) -> Option<&Path> {
         match self {
             Self::Add(path, _) | Self::Remove(path) | Self::Rename(_, path) => path.parent(),
@@ -61,7 +61,7 @@ impl Change {
     }
 }
 
-/// Takes a name out, and all that are below it: they come right after it.
+/// Removes an entry and its descendants, which sort directly after it.
 fn take(tree: &mut Tree, path: &Path) -> Vec<(PathBuf, Entry)> {
     let from_there = tree.range::<Path, _>((Bound::Included(path), Bound::Unbounded));
     let names = from_there.map(|(name, _)| name).take_while(|name| name.starts_with(path));
@@ -100,7 +100,7 @@ impl Names {
         }
     }
 
-    /// As file systems do it: one name after the other, those inside first.
+    /// Removes entries one at a time, children first.
     pub(super) fn remove_dir(&mut self, dir: &Path) {
         let from_there = self.current.range::<Path, _>((Bound::Included(dir), Bound::Unbounded));
         let names = from_there.map(|(name, _)| name).take_while(|name| name.starts_with(dir));
@@ -134,8 +134,8 @@ impl Names {
         })
     }
 
-    /// What changed in `dir` is durable. Of other folders that is promised only of what had to be
-    /// done before a name was removed or given: what was made there since may still be lost.
+    /// Makes changes in `dir` durable. In other directories, only changes that had to precede a
+    /// removal or rename become durable.
     pub(super) fn sync(&mut self, dir: &Path) {
         let last = self.pending.iter().rposition(|change| change.folder() == Some(dir));
         let Some(last) = last else { return };
@@ -148,8 +148,7 @@ impl Names {
         }
     }
 
-    /// A prefix of the pending changes survives. What was made in a folder that is lost is lost as
-    /// well.
+    /// Keeps a prefix of the pending changes. Entries in a lost directory are lost too.
     pub(super) fn crash(&mut self, random: &mut fastrand::Rng) {
         let kept = random.usize(..=self.pending.len());
         self.keep(kept);

@@ -1,4 +1,4 @@
-//! [`State`]: what a disk holds, and how it is about to fail.
+//! [`State`]: a disk's contents and pending faults.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,7 +14,7 @@ use super::names::Names;
 /// Bytes by inode.
 pub(super) type Inodes = BTreeMap<u64, Content>;
 
-/// What another thread does meanwhile.
+/// Work of a simulated concurrent thread.
 pub(super) struct Meanwhile(pub(super) Box<dyn FnOnce() + Send>);
 
 impl fmt::Debug for Meanwhile {
@@ -23,7 +23,7 @@ impl fmt::Debug for Meanwhile {
     }
 }
 
-/// What ends in the middle of a call.
+/// The kind of a scheduled stop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Stop {
     Machine,
@@ -32,20 +32,20 @@ pub(super) enum Stop {
 
 #[derive(Debug)]
 pub(super) struct State {
-    /// Tells the files of this disk from those of its copies.
+    /// Distinguishes this disk's files from those of its copies.
     pub(super) volume: u64,
     pub(super) names: Names,
     pub(super) inodes: Inodes,
     pub(super) next_inode: u64,
-    /// Raised by a crash: handles from before it are of no use.
+    /// Incremented by a crash to invalidate open handles.
     pub(super) boot: u64,
     pub(super) random: fastrand::Rng,
     pub(super) capacity_bytes: usize,
     pub(super) sync_works: bool,
     pub(super) failing_syncs: u32,
-    /// How many syncs of folders work before one fails.
+    /// Directory syncs that succeed before one fails.
     pub(super) dir_sync_fails_after: Option<u32>,
-    /// Files in this folder cannot be read.
+    /// Directory whose files cannot be read.
     pub(super) unreadable: Option<PathBuf>,
     pub(super) has_failed: bool,
     pub(super) writes_fail: bool,
@@ -78,7 +78,7 @@ impl State {
         }
     }
 
-    /// Open files and faults end here, but not the lie about syncs.
+    /// Resets open files and faults, except for no-op syncs.
     pub(super) fn start_over(&mut self) {
         self.boot += 1;
         self.failing_syncs = 0;
@@ -110,8 +110,7 @@ impl State {
     }
 }
 
-/// Counts a call, and refuses it when the machine or the process has stopped. Another thread may
-/// come first.
+/// Counts a call and fails it if the machine or process has stopped. Concurrent work may run first.
 pub(super) fn call<'a>(
     state: &'a Mutex<State>,
     op: &'static str,

@@ -10,7 +10,7 @@ fn write(disk: &SimDisk, path: &str, text: &str, sync: bool) {
     }
 }
 
-/// A disk with a folder that no crash takes.
+/// Creates a disk with one durable directory.
 fn with_dir(seed: u64) -> SimDisk {
     let disk = SimDisk::new(seed);
     disk.make_durable(Path::new("/d")).expect("dir");
@@ -23,7 +23,7 @@ fn content(disk: &SimDisk, path: &str) -> Option<String> {
 }
 
 #[test]
-fn what_is_synced_survives_and_the_rest_may_not() {
+fn only_synced_data_is_guaranteed_to_survive() {
     let mut lost = 0;
     for seed in 0..50 {
         let disk = with_dir(seed);
@@ -37,9 +37,9 @@ fn what_is_synced_survives_and_the_rest_may_not() {
     assert!((5..50).contains(&lost), "{lost} of 50 unsynced files were lost");
 }
 
-/// POSIX promises no more than the folder that is synced.
+/// POSIX guarantees durability only for the synced directory.
 #[test]
-fn a_synced_folder_may_be_lost_with_the_folder_that_it_is_in() {
+fn synced_directory_may_be_lost_with_its_parent() {
     let mut lost = 0;
     for seed in 0..50 {
         let disk = with_dir(seed);
@@ -69,7 +69,7 @@ fn a_file_written_atomically_is_old_or_new() {
 }
 
 #[test]
-fn a_full_disk_and_a_failed_sync_are_errors_of_their_kinds() {
+fn full_disk_and_failed_sync_have_distinct_error_kinds() {
     let disk = with_dir(1);
     disk.set_capacity_bytes(4);
     let file = disk.open(Path::new("/d/f"), OpenMode::Create).expect("open");
@@ -80,7 +80,7 @@ fn a_full_disk_and_a_failed_sync_are_errors_of_their_kinds() {
     file.sync().expect("the next one works");
 }
 
-/// A reserve of 100 bytes on a disk that has room for 150 more than that.
+/// Creates a 100-byte reserve on a disk with 150 more bytes free.
 fn reserved(disk: &SimDisk, told: &Arc<Mutex<u32>>) -> Arc<storage::Reserve> {
     let told = Arc::clone(told);
     let released = move |error: &DiskError| {
@@ -92,7 +92,7 @@ fn reserved(disk: &SimDisk, told: &Arc<Mutex<u32>>) -> Arc<storage::Reserve> {
 }
 
 #[test]
-fn metadata_is_written_on_a_full_disk_as_far_as_the_reserve_goes() {
+fn metadata_uses_reserve_on_full_disk() {
     let disk = with_dir(1);
     let told = Arc::new(Mutex::new(0));
     let reserve = reserved(&disk, &told);

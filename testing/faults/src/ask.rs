@@ -1,6 +1,5 @@
-//! Questions to the cluster, over a socket of our own: who leads, who coordinates, who controls;
-//! and the making of the topic. Sockets belong to a namespace, so the harness runs itself in the
-//! clients': `faults ask …`.
+//! Looks up leaders, coordinators and the controller, and creates topics. Sockets belong to a
+//! network namespace, so the harness runs `faults ask …` in the clients' namespace.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -29,12 +28,12 @@ const OF_GROUPS: i8 = 0;
 const OF_TRANSACTIONS: i8 = 1;
 const TOPIC_ALREADY_EXISTS: i16 = 36;
 
-/// A question; the answer is one line of JSON.
+/// A request whose result is one line of JSON.
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum Question {
-    /// Leader and in-sync replicas of each partition, and the brokers that are there
+    /// Leader and ISR of each partition, and the live brokers
     Topic { name: String },
-    /// Makes a topic, unless it is there, with configs (`KEY=VALUE`)
+    /// Creates a topic with configs (`KEY=VALUE`) if it does not exist
     Create { name: String, partitions: i32, replicas: i16, configs: Vec<String> },
     /// Id of the group's coordinator
     Coordinator { group: String },
@@ -47,7 +46,7 @@ pub(crate) enum Question {
 }
 
 impl Question {
-    /// As arguments of our own command line.
+    /// Converts the request to command-line arguments.
     pub(crate) fn arguments(&self) -> Vec<String> {
         match self {
             Self::Topic { name } => vec!["topic".into(), name.clone()],
@@ -71,7 +70,7 @@ impl Question {
     }
 }
 
-/// Asks the broker at this address.
+/// Sends the request to the broker at `address`.
 pub(crate) fn answer(address: &str, question: &Question) -> Result<Value> {
     let mut stream = TcpStream::connect_timeout(&address.parse()?, TIMEOUT)?;
     stream.set_nodelay(true)?;

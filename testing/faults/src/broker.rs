@@ -1,4 +1,4 @@
-//! One broker process: started, paused, killed, asked to end.
+//! Lifecycle of one broker process.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -13,7 +13,7 @@ use crate::disk::{Disk, Kind};
 use crate::network::Network;
 use crate::tool;
 
-/// How long a broker may take to end after SIGTERM: what a pod is given by default.
+/// Grace period after SIGTERM, equal to a pod's default.
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -30,7 +30,7 @@ pub(crate) struct Broker {
     pub(crate) logins: bool,
 }
 
-/// A wall clock of the broker's own.
+/// A per-broker wall clock.
 #[derive(Debug)]
 struct Clock {
     library: PathBuf,
@@ -50,12 +50,12 @@ impl Broker {
         })
     }
 
-    /// From its next start on, it runs this program.
+    /// Sets the program for the next start.
     pub(crate) fn replace_program(&mut self, subject: &Subject) {
         self.subject = subject.clone();
     }
 
-    /// From its next start on, its wall clock can be moved.
+    /// Makes the wall clock adjustable from the next start.
     pub(crate) fn with_clock(&mut self, folder: &Path) -> Result<()> {
         let library = find_library("libfaketimeMT.so.1")
             .context("a clock that jumps needs Debian's package faketime")?;
@@ -63,10 +63,10 @@ impl Broker {
         self.move_clock(0)
     }
 
-    /// Its wall clock is wrong by so many seconds; the monotonic clock goes on as ever.
+    /// Offsets the wall clock by `seconds`. The monotonic clock is unaffected.
     pub(crate) fn move_clock(&self, seconds: i64) -> Result<()> {
         let clock = self.clock.as_ref().context("this broker has no separate clock")?;
-        // In place of the old file at once: the library reads it whenever it likes.
+        // Replace atomically, since the library may read the file at any time.
         let new = clock.file.with_extension("new");
         std::fs::write(&new, format!("{seconds:+}s\n"))?;
         Ok(std::fs::rename(new, &clock.file)?)
@@ -86,7 +86,7 @@ impl Broker {
         Ok(())
     }
 
-    /// Whether its process is there (also if it is paused).
+    /// Returns whether the process exists, even if paused.
     pub(crate) fn runs(&mut self) -> Result<bool> {
         Ok(match &mut self.child {
             Some(child) => child.try_wait()?.is_none(),
@@ -94,15 +94,14 @@ impl Broker {
         })
     }
 
-    /// Takes note of a process that ended by itself: what it said last.
+    /// Returns the last output of a process that exited unexpectedly.
     pub(crate) fn ended(&mut self) -> Result<Option<String>> {
         let Some(child) = &mut self.child else { return Ok(None) };
         let Some(status) = child.try_wait()? else { return Ok(None) };
         self.child = None;
         let log = std::fs::read_to_string(&self.log).unwrap_or_default();
         let last = log.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
-        // The report names files as the broker's data folder has them: where that lay is of no use
-        // to a reader.
+        // Report paths relative to the data directory.
         let last = last.replace(&format!("{}/", self.disk.data().display()), "");
         Ok(Some(format!("broker {} exited ({status}): {last}", self.id)))
     }
@@ -117,7 +116,7 @@ impl Broker {
             .with_context(|| format!("cannot send {signal:?} to broker {}", self.id))
     }
 
-    /// SIGKILL, and it is gone when this returns. Nothing to do for one that is gone already.
+    /// Sends SIGKILL and waits for the exit. Does nothing if already stopped.
     pub(crate) fn kill(&mut self) -> Result<()> {
         if let Some(mut child) = self.child.take() {
             child.kill()?;
@@ -126,7 +125,7 @@ impl Broker {
         Ok(())
     }
 
-    /// SIGSTOP: it holds its sockets, and does nothing.
+    /// Sends SIGSTOP. Sockets stay open.
     pub(crate) fn pause(&self) -> Result<()> {
         self.signal(Signal::STOP)
     }
@@ -136,8 +135,8 @@ impl Broker {
         self.signal(Signal::CONT)
     }
 
-    /// SIGTERM; fails if it does not end in time, or with another status than it should. Gives the
-    /// time that it took.
+    /// Sends SIGTERM and returns the shutdown time. Fails on a timeout or an unexpected exit
+    /// status.
     pub(crate) fn terminate(&mut self) -> Result<Duration> {
         self.signal(Signal::TERM)?;
         let asked = Instant::now();
@@ -190,7 +189,7 @@ fn spawn(mut command: Command, log: &File) -> Result<Child> {
         .with_context(|| format!("cannot start {command:?}"))
 }
 
-/// Where Debian keeps it depends on the processor.
+/// Debian's library path depends on the architecture.
 fn find_library(name: &str) -> Result<PathBuf> {
     let found = tool::run("find", ["/usr/lib", "-path", "*faketime*", "-name", name])?;
     let first = found.lines().next().with_context(|| format!("no {name} in /usr/lib"))?;

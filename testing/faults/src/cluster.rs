@@ -1,4 +1,4 @@
-//! The cluster: its brokers on their network, and what it says of itself.
+//! The cluster under test: brokers, network and metadata lookups.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -21,7 +21,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The topic of the load.
 pub(crate) const TOPIC: &str = "load";
 pub(crate) const PARTITIONS: i32 = 6;
-/// A new segment each second, which is compacted at once.
+/// Rolls a segment every second and compacts it immediately.
 const ALWAYS_COMPACTED: &[&str] =
     &["cleanup.policy=compact", "segment.ms=1000", "min.cleanable.dirty.ratio=0.01"];
 /// The consumers' group.
@@ -29,13 +29,13 @@ pub(crate) const GROUP: &str = "readers";
 
 #[derive(Debug)]
 pub(crate) struct Cluster {
-    // Dropped first: brokers end before their network goes.
+    // Dropped first so that brokers exit before their network is removed.
     pub(crate) brokers: Vec<Broker>,
     pub(crate) network: Network,
 }
 
 impl Cluster {
-    /// Makes the network and the disks; no broker runs yet.
+    /// Creates the network and disks without starting brokers.
     pub(crate) fn new(
         subject: &Subject,
         brokers: usize,
@@ -58,12 +58,12 @@ impl Cluster {
         self.brokers[id].start(count, &self.network)
     }
 
-    /// Asks the broker to end; fails if it does not do so as it should.
+    /// Terminates the broker and fails unless it shuts down cleanly.
     pub(crate) fn terminate(&mut self, id: usize) -> Result<Duration> {
         self.brokers[id].terminate()
     }
 
-    /// Starts all that do not run. Gives what those said that had ended by themselves.
+    /// Starts stopped brokers. Returns the last output of those that exited unexpectedly.
     pub(crate) fn start_missing(&mut self) -> Result<Vec<String>> {
         let mut said = Vec::new();
         for id in 0..self.size() {
@@ -75,7 +75,7 @@ impl Cluster {
         Ok(said)
     }
 
-    /// Waits until all brokers are part of the cluster, and makes the load's topic.
+    /// Waits for all brokers to join, and creates the workload topic.
     pub(crate) fn wait_until_ready(&mut self) -> Result<()> {
         let replicas = command::replication_factor(self.size());
         let topics = [
@@ -91,7 +91,7 @@ impl Cluster {
         self.wait_until_whole()
     }
 
-    /// Waits until every broker is there and every replica in sync.
+    /// Waits until all brokers are live and all replicas are in sync.
     pub(crate) fn wait_until_whole(&mut self) -> Result<()> {
         let replicas = usize::try_from(command::replication_factor(self.size()))?;
         self.wait("all replicas to be in sync", |cluster| {
@@ -125,7 +125,7 @@ impl Cluster {
         }
     }
 
-    /// The answer of the first broker that gives one.
+    /// Returns the first successful response from any broker.
     fn ask(&self, question: &Question) -> Result<Value> {
         let mut last = None;
         for id in 0..self.size() {
@@ -141,7 +141,7 @@ impl Cluster {
         Err(last.context("a cluster of no brokers")?)
     }
 
-    /// The broker in an answer; asked again until there is one.
+    /// Retries until the response identifies a broker.
     fn who(
         &mut self,
         what: &str,
@@ -162,30 +162,27 @@ impl Cluster {
         }
     }
 
-    /// Who leads this partition of the load's topic.
+    /// Returns the leader of a workload partition.
     pub(crate) fn leader(&mut self, partition: usize) -> Result<usize> {
         self.leader_of(TOPIC, partition)
     }
 
-    /// Who leads a partition of any topic.
     pub(crate) fn leader_of(&mut self, topic: &str, partition: usize) -> Result<usize> {
         let question = Question::Topic { name: topic.into() };
         self.who("the leader", &question, &move |topic| topic["leaders"][partition].as_u64())
     }
 
-    /// Who coordinates a group.
     pub(crate) fn coordinator(&mut self, group: &str) -> Result<usize> {
         let question = Question::Coordinator { group: group.into() };
         self.who("the group's coordinator", &question, &Value::as_u64)
     }
 
-    /// Who coordinates the transactions of a producer.
     pub(crate) fn transaction_coordinator(&mut self, transactional_id: &str) -> Result<usize> {
         let question = Question::TransactionCoordinator { id: transactional_id.into() };
         self.who("the transaction coordinator", &question, &Value::as_u64)
     }
 
-    /// Who leads the metadata quorum. A single broker does.
+    /// Returns the leader of the metadata quorum.
     pub(crate) fn controller(&mut self) -> Result<usize> {
         if self.size() == 1 {
             return Ok(0);
@@ -200,7 +197,7 @@ impl Cluster {
         self.wait("features to be finalized", |cluster| cluster.ask(&finalize).map(drop))
     }
 
-    /// All addresses, as clients want them.
+    /// Returns the value of `bootstrap.servers`.
     pub(crate) fn bootstrap(&self) -> String {
         let addresses: Vec<String> =
             (0..self.size()).map(|id| format!("{}:{KAFKA_PORT}", broker_address(id))).collect();

@@ -1,4 +1,4 @@
-//! The command line of a broker of the cluster: all that the harness knows of it lies here.
+//! Broker command lines and settings.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -7,11 +7,10 @@ use anyhow::Result;
 
 use crate::network::{ADMIN_PORT, KAFKA_PORT, LOGIN_PORT, broker_address};
 
-/// Any valid cluster id serves.
+/// An arbitrary valid cluster id.
 const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 
-/// Settings that all brokers share, beyond what follows from their number. They are quoted in the
-/// report.
+/// Broker settings that are independent of cluster size. Quoted in the report.
 pub(crate) const SETTINGS: &[&str] = &[
     // Groups settle quickly, so that a scenario shows the fault and not this delay.
     "group.initial.rebalance.delay.ms=0",
@@ -20,7 +19,7 @@ pub(crate) const SETTINGS: &[&str] = &[
     "log.cleaner.backoff.ms=500",
 ];
 
-/// Of a cluster with logins. The nodes and the load do not log in, and may do everything.
+/// Settings for authentication. Brokers and workload clients stay anonymous, with full access.
 const LOGIN_SETTINGS: &[&str] = &[
     "sasl.enabled.mechanisms=SCRAM-SHA-256",
     "listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
@@ -29,31 +28,29 @@ const LOGIN_SETTINGS: &[&str] = &[
     "super.users=User:ANONYMOUS",
 ];
 
-/// Topics have this many replicas with so many brokers.
 pub(crate) fn replication_factor(brokers: usize) -> i16 {
     if brokers >= 3 { 3 } else { 1 }
 }
 
-/// How many of them a write with acks=all waits for at least.
 pub(crate) fn min_insync_replicas(brokers: usize) -> i16 {
     if brokers >= 3 { 2 } else { 1 }
 }
 
-/// What is put under faults.
+/// The system under test.
 #[derive(Debug, Clone)]
 pub(crate) enum Subject {
     /// The `vltava` binary.
     Vltava(PathBuf),
-    /// Apache Kafka by its class path: a second opinion on the harness itself.
+    /// Apache Kafka's class path, for validating the harness.
     Kafka(String),
 }
 
 impl Subject {
-    /// The status with which a broker ends that was asked to.
+    /// Returns the expected exit status after SIGTERM.
     pub(crate) fn exit_status(&self) -> i32 {
         match self {
             Self::Vltava(_) => 0,
-            // Java's way to say SIGTERM.
+            // 128 + SIGTERM.
             Self::Kafka(_) => 143,
         }
     }
@@ -100,7 +97,7 @@ fn listeners(address: &str, logins: bool) -> String {
     if logins { format!("{plain},SASL_PLAINTEXT://{address}:{LOGIN_PORT}") } else { plain }
 }
 
-/// Kafka wants a port of its own for its controllers.
+/// Kafka requires a separate controller port.
 const CONTROLLER_PORT: u16 = 9093;
 
 fn kafka(

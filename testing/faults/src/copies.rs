@@ -1,6 +1,6 @@
-//! What copiers write. In one transaction a copier copies some records of the load to several
-//! partitions of [`COPIES`], gives some keys of [`LATEST`] new values, and commits the offsets up
-//! to which it has copied for the group [`COPIERS`].
+//! The transactional workload. In one transaction a copier copies workload records to several
+//! partitions of [`COPIES`], updates some keys of [`LATEST`], and commits its offsets for the group
+//! [`COPIERS`].
 
 use std::fmt;
 use std::str::FromStr;
@@ -22,10 +22,10 @@ pub(crate) const COPIER_NAMES: [&str; 2] = ["copier-0", "copier-1"];
 /// Keys of each copier, and how many of them a transaction gives new values.
 const KEYS: u64 = 40;
 const KEYS_PER_TRANSACTION: u64 = 8;
-/// Of so many new values one is a deletion.
+/// One in this many updates is a deletion.
 const DELETED_OF: u64 = 5;
 
-/// Records of the load in one partition, from one offset to before another.
+/// A half-open offset range in one workload partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Range {
     pub(crate) partition: Partition,
@@ -48,11 +48,10 @@ pub(crate) struct Copied {
     pub(crate) ranges: Ranges,
 }
 
-/// The keys that a transaction gives new values, and whether it deletes them.
+/// Returns the keys that a transaction updates, and whether it deletes each.
 pub(crate) fn overwritten(number: u64) -> impl Iterator<Item = (u64, bool)> {
     (0..KEYS_PER_TRANSACTION).map(move |i| {
-        // The next transaction goes on with the next keys, and begins a round with other ones
-        // deleted.
+        // Transactions cycle through the keys, deleting different ones in each round.
         let place = number * KEYS_PER_TRANSACTION + i;
         (place % KEYS, (place + place / KEYS).is_multiple_of(DELETED_OF))
     })

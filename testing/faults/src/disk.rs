@@ -1,4 +1,4 @@
-//! The disk of one broker: a folder, or something that can be made to fill up, slow down or fail.
+//! A broker's disk: a plain directory, or a mount that can fill up, slow down or fail.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,23 +7,23 @@ use anyhow::{Context, Result};
 
 use crate::tool;
 
-/// What a scenario does to a disk decides what the disk is made of.
+/// The backing storage, chosen by the faults that a scenario needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// A folder.
+    /// A plain directory.
     Folder,
     /// A file system in memory of [`SMALL_MIB`], which can be filled.
     Small,
-    /// ext4 on a loop device, whose image lies in memory that can be taken away: then writes fail,
-    /// and so does syncing. It has an own number, by which a control group throttles it.
+    /// ext4 on a memory-backed loop device. Exhausting that memory fails writes and syncs, and a
+    /// cgroup can throttle the device.
     Device,
 }
 
 const SMALL_MIB: u32 = 96;
 const DEVICE_MIB: u32 = 256;
-/// Room for the image beside what fills it.
+/// Space for the image and the filler file.
 const BACKING_MIB: u32 = DEVICE_MIB + 32;
-/// Where control groups of the first version have their block device controller.
+/// The cgroup v1 block I/O controller.
 const THROTTLES: &str = "/sys/fs/cgroup/blkio";
 
 /// A broker's disk; unmounted when dropped.
@@ -36,7 +36,7 @@ pub(crate) struct Disk {
 }
 
 impl Disk {
-    /// A fresh disk in `folder`, which is made.
+    /// Creates `folder` and a new disk in it.
     pub(crate) fn new(kind: Kind, folder: &Path) -> Result<Self> {
         let mut disk =
             Self { kind, folder: folder.to_owned(), mounted: Vec::new(), throttle: None };
@@ -83,12 +83,12 @@ impl Disk {
         self.folder.join("backing")
     }
 
-    /// The broker's data folder.
+    /// Returns the broker's data directory.
     pub(crate) fn data(&self) -> PathBuf {
         self.root().join("data")
     }
 
-    /// Uses up all space: what somebody else's file would do.
+    /// Fills the disk with an unrelated file.
     pub(crate) fn fill(&self) -> Result<()> {
         let filler = fs::File::create(self.root().join("filler"))?;
         write_until_full(filler);
@@ -100,23 +100,22 @@ impl Disk {
         Ok(fs::remove_file(self.root().join("filler"))?)
     }
 
-    /// From now on the device refuses to write blocks that it does not have yet: writes land in the
-    /// page cache, and syncing fails.
+    /// Makes the device reject new blocks: writes reach the page cache, but syncs fail.
     pub(crate) fn fail(&self) -> Result<()> {
         let filler = fs::File::create(self.backing().join("filler"))?;
         write_until_full(filler);
         Ok(())
     }
 
-    /// The device writes again, and is mounted anew: ext4 stays read-only after an error. What the
-    /// device refused is gone. Nobody may use it while this happens.
+    /// Repairs and remounts the device, since ext4 stays read-only after an error. Rejected writes
+    /// are lost. The disk must not be in use.
     pub(crate) fn repair(&self) -> Result<()> {
         fs::remove_file(self.backing().join("filler"))?;
         tool::run("umount", [self.root()])?;
         self.mount_image()
     }
 
-    /// The process gets so many operations a second from this disk.
+    /// Limits the process to `operations` IOPS on this disk.
     pub(crate) fn slow_down(&mut self, process: u32, operations: u32) -> Result<()> {
         let source = tool::run("findmnt", [Path::new("-no"), Path::new("SOURCE"), &self.root()])?;
         let name = source.trim().trim_start_matches("/dev/");
@@ -132,7 +131,7 @@ impl Disk {
         Ok(fs::write(group.join("cgroup.procs"), process.to_string())?)
     }
 
-    /// Full speed again.
+    /// Removes the throttle.
     pub(crate) fn speed_up(&mut self) -> Result<()> {
         let Some(group) = self.throttle.take() else { return Ok(()) };
         let processes = fs::read_to_string(group.join("cgroup.procs"))?;
@@ -142,17 +141,17 @@ impl Disk {
         Ok(fs::remove_dir(group)?)
     }
 
-    /// Loses everything.
+    /// Deletes all data.
     pub(crate) fn erase(&self) -> Result<()> {
         Ok(fs::remove_dir_all(self.data())?)
     }
 
-    /// Keeps a copy of how it is now.
+    /// Takes a snapshot.
     pub(crate) fn copy(&self) -> Result<()> {
         copy(&self.data(), &self.folder.join("copy"))
     }
 
-    /// Becomes what it was when it was copied.
+    /// Restores the snapshot.
     pub(crate) fn restore(&self) -> Result<()> {
         self.erase()?;
         copy(&self.folder.join("copy"), &self.data())
@@ -166,18 +165,18 @@ impl Drop for Disk {
             tool::run("umount", [mounted]).ok();
         }
         if self.kind != Kind::Folder {
-            // Mounts in memory hold nothing any more that somebody could look at.
+            // In-memory mounts leave nothing to inspect.
             fs::remove_dir_all(&self.folder).ok();
         }
     }
 }
 
-/// Unmounts what a harness that was killed left mounted in its work folder.
+/// Removes mounts that a killed harness left in its work directory.
 pub(crate) fn sweep(work: &Path) -> Result<()> {
     let mounts = fs::read_to_string("/proc/self/mounts")?;
     let under = mounts.lines().filter_map(|line| line.split(' ').nth(1));
     let under: Vec<&str> = under.filter(|at| Path::new(at).starts_with(work)).collect();
-    // The last one mounted may lie on the ones before.
+    // Unmount in reverse, since later mounts may depend on earlier ones.
     for at in under.iter().rev() {
         tool::run("umount", [at])?;
     }
@@ -188,7 +187,7 @@ fn copy(from: &Path, to: &Path) -> Result<()> {
     tool::run("cp", [Path::new("-a"), from, to]).map(drop)
 }
 
-/// Its error is what it is for.
+/// The write error is expected.
 fn write_until_full(mut file: fs::File) {
     use std::io::Write as _;
     for size in [1 << 20, 4096, 1] {

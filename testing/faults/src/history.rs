@@ -1,17 +1,17 @@
-//! What clients did and saw, read back from the lines that the drivers wrote.
+//! Client history, parsed from driver output.
 //!
 //! | line | fields, with a tab between them, a time in nanoseconds at the end | by |
 //! |---|---|---|
 //! | `T` | number, partition: an attempt to write | producers |
-//! | `K` | number, partition, offset (below 0: not told): acknowledged | producers |
+//! | `K` | number, partition, offset (negative if unknown): acknowledged | producers |
 //! | `F` | number, partition, error: given up after all retries | producers |
-//! | `B` | begins a new epoch, and sends again what has no answer | librdkafka's producer |
-//! | `A`, `V` | partitions given, taken (`-`: none) | consumers |
+//! | `B` | epoch bump; in-flight records are resent | librdkafka's producer |
+//! | `A`, `V` | partitions assigned, revoked (`-`: none) | consumers |
 //! | `P` | partition, offset, value: read | consumers, the last reader |
-//! | `C` | partition, offset: committed for the group, and told so | consumers |
+//! | `C` | partition, offset: commit acknowledged | consumers |
 //! | `N` | error: of a poll, a commit or a transaction; tried again | consumers, copiers |
 //! | `L` | partition, first offset, end | the last reader |
-//! | `X` | number, what became of the transaction, offsets that it copies | copiers |
+//! | `X` | number, transaction outcome, copied offsets | copiers |
 //! | `Y` | partition, offset, copy: read from `copies` | readers of copies |
 //! | `Z` | offset, key, number of the transaction (`-`: deleted): read from `latest` | readers of copies |
 //! | `E` | end of the load, or of reading | all |
@@ -27,7 +27,7 @@ pub(crate) type Offset = i64;
 /// Nanoseconds of CLOCK_MONOTONIC.
 pub(crate) type Time = u64;
 
-/// A record's value: who wrote it, and as which of its own.
+/// A record value: its producer and sequence number.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Value {
     pub(crate) producer: String,
@@ -59,11 +59,10 @@ pub(crate) enum Event {
     End,
 }
 
-/// What a copier knows of the end of its transaction. One that it says nothing of was never to be
-/// committed.
+/// A transaction's outcome as known to its copier. Unreported transactions must not commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum TransactionEnd {
-    /// It asks for the commit.
+    /// The commit was requested.
     Asked,
     Committed,
     Aborted,
@@ -77,8 +76,7 @@ pub(crate) struct Client {
 }
 
 impl Client {
-    /// Reads a driver's output. A last line without its end is what a killed driver leaves: left
-    /// out.
+    /// Parses a driver's output, ignoring the incomplete last line of a killed driver.
     pub(crate) fn parse(name: &str, text: &str) -> Result<Self> {
         let whole = text.rfind('\n').map_or("", |end| &text[..end]);
         let events = whole
@@ -94,17 +92,17 @@ impl Client {
 pub(crate) struct History {
     pub(crate) producers: Vec<Client>,
     pub(crate) consumers: Vec<Client>,
-    /// What the log holds at the end, as a reader of its own saw it.
+    /// The final log, read by a separate consumer.
     pub(crate) last_read: Client,
-    /// The group's offsets at the end, as the group's coordinator tells them; empty when not asked.
+    /// The group's final committed offsets, or empty if not fetched.
     pub(crate) group_offsets: BTreeMap<Partition, Offset>,
     /// Empty in runs without transactions.
     pub(crate) copiers: Vec<Client>,
-    /// Who writes to `latest` without transactions; `X` stands for each round of writes.
+    /// Non-transactional writers of `latest`. Each `X` line is one round of writes.
     pub(crate) overwriters: Vec<Client>,
-    /// Who reads what they commit, while they write it.
+    /// Concurrent readers of the copiers' output.
     pub(crate) followers: Vec<Client>,
-    /// All that they have committed, and their group's offsets.
+    /// The copiers' final output and group offsets.
     pub(crate) last_copies: Client,
 }
 
@@ -185,7 +183,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_are_read_back_and_a_torn_one_is_left_out() {
+    fn parses_lines_and_skips_incomplete_one() {
         let text = "T\t1\t0\t10\nK\t1\t0\t5\t20\nP\t0\t5\tp:1\t30\nA\t0,2\t40\nV\t-\t41\nE\t5";
         let client = Client::parse("p", text).unwrap();
         let value = Value { producer: "p".into(), number: 1 };
@@ -200,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_nobody_knows_is_an_error_that_shows_it() {
+    fn reports_unknown_line() {
         let error = Client::parse("p", "X\t1\t2\n").unwrap_err();
         assert!(format!("{error:#}").contains("p wrote the line \"X"), "{error:#}");
     }

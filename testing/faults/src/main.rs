@@ -1,19 +1,19 @@
 //! Real broker processes under faults, with a checker.
 //!
-//! | file | what it holds |
+//! | file | contents |
 //! |---|---|
-//! | `command` | the command line of a broker, all that is known of it |
-//! | `network`, `disk`, `broker`, `cluster` | what a cluster is made of, and how it is hurt |
-//! | `ask` | who leads, coordinates, controls |
+//! | `command` | broker command lines |
+//! | `network`, `disk`, `broker`, `cluster` | cluster components and fault injection |
+//! | `ask` | leader, coordinator and controller lookups |
 //! | `load`, `drivers/`, `driver` | clients under test: librdkafka, Java, and the crate `client` |
-//! | `copies` | what the last one writes in transactions |
-//! | `scenario` | what happens, one file a family |
+//! | `copies` | the transactional workload |
+//! | `scenario` | scenarios, one file per family |
 //! | `run` | one scenario from an empty cluster to its verdict |
-//! | `history`, `check` | what clients did and saw, and the rules that judge it |
+//! | `history`, `check` | client history and consistency checks |
 //! | `report` | `docs/concepts/failure-modes.md` |
 //!
-//! It must not know the broker's code, only that of the client under test: what it sees is what a
-//! user sees, over the network.
+//! This crate must not depend on the broker's code, only on the client under test. It observes the
+//! cluster over the network, as a user does.
 #![allow(clippy::print_stdout)] // a command line tool
 
 mod ask;
@@ -57,14 +57,14 @@ enum Command {
     Run(Options),
     /// The names of all scenarios
     List,
-    /// Ask a broker something (the harness runs itself so, inside a network namespace)
+    /// Query a broker (used internally, inside a network namespace)
     #[command(hide = true)]
     Ask {
         address: String,
         #[command(subcommand)]
         question: ask::Question,
     },
-    /// Be a client under load (the harness runs itself so, too)
+    /// Run a workload client (used internally)
     #[command(hide = true)]
     Drive { part: driver::Part, name: String, bootstrap: String },
 }
@@ -74,8 +74,7 @@ struct Options {
     /// The `vltava` binary
     #[arg(long)]
     vltava: PathBuf,
-    /// The `vltava` binary of an earlier release, for scenarios that upgrade from it; without it
-    /// they are left out
+    /// The `vltava` binary of an earlier release; upgrade scenarios are skipped without it
     #[arg(long, value_name = "BINARY")]
     older: Option<PathBuf>,
     /// Class path of Kafka's clients
@@ -84,28 +83,28 @@ struct Options {
     /// A Python that has confluent-kafka
     #[arg(long)]
     python: PathBuf,
-    /// Folder for the brokers' data and logs; those of runs that went well are removed
+    /// Directory for broker data and logs; removed for successful runs
     #[arg(long)]
     work: PathBuf,
-    /// Scenarios by name; without it those of the set
+    /// Scenarios to run; defaults to the selected set
     #[arg(long)]
     scenario: Vec<String>,
-    /// Which scenarios
+    /// Scenario set
     #[arg(long, value_enum, default_value_t = Set::Long)]
     set: Set,
     /// Brokers of the cluster; may be given several times
     #[arg(long, default_value = "3")]
     brokers: Vec<usize>,
-    /// What the choice of victims follows from
+    /// Seed for choosing fault targets
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Where the report goes; standard output when absent
+    /// Report file; defaults to standard output
     #[arg(long)]
     out: Option<PathBuf>,
-    /// Put Apache Kafka under the same faults instead: a second opinion on the harness
+    /// Run against Apache Kafka instead, to validate the harness
     #[arg(long)]
     against_kafka: bool,
-    /// Run what is broken on purpose: the checker has to find it
+    /// Run the negative controls, which the checker must detect
     #[arg(long)]
     control: bool,
 }

@@ -1,5 +1,4 @@
-//! A network of the cluster's own: one namespace for each broker, one for the clients, and one with
-//! the bridge between them. It has no way out of the machine.
+//! An isolated network with one namespace per broker, one for the clients and one for the bridge.
 
 use std::fmt::Write as _;
 use std::io::{BufRead, BufReader};
@@ -10,7 +9,7 @@ use anyhow::{Context, Result, ensure};
 use crate::tool;
 
 pub(crate) const KAFKA_PORT: u16 = 9092;
-/// Of the listener at which users log in, where a cluster has one.
+/// Port of the SASL listener, if enabled.
 pub(crate) const LOGIN_PORT: u16 = 9094;
 pub(crate) const ADMIN_PORT: u16 = 9644;
 const WIRE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/drivers/wire.py");
@@ -22,10 +21,10 @@ pub(crate) fn broker_address(id: usize) -> String {
 
 const CLIENT_ADDRESS: &str = "10.77.0.200";
 
-/// What the names of all our namespaces begin with.
+/// Prefix of our namespace names.
 const PREFIX: &str = "vltava-faults-";
 
-/// What a wire does to the frames on it, each way.
+/// Link impairments, applied in each direction.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct BadWire {
     pub(crate) delay_ms: u32,
@@ -44,7 +43,7 @@ pub(crate) struct Network {
 
 impl Network {
     pub(crate) fn new(brokers: usize) -> Result<Self> {
-        // The process id makes the names ours alone; the addresses are seen inside only.
+        // The PID makes the names unique. Addresses are local to the namespaces.
         let prefix = format!("{PREFIX}{}", std::process::id());
         let mut network = Self { prefix, brokers, made: Vec::new(), wires: Vec::new() };
         let bridge = network.bridge();
@@ -88,8 +87,8 @@ impl Network {
         format!("{}-clients", self.prefix)
     }
 
-    /// A command inside a broker's namespace. `nsenter` becomes the program: its process id is the
-    /// program's.
+    /// Builds a command in a broker's namespace. `nsenter` execs the program, so the PID is
+    /// preserved.
     pub(crate) fn in_broker(&self, id: usize) -> Command {
         inside(&self.broker(id))
     }
@@ -99,8 +98,8 @@ impl Network {
         inside(&self.clients())
     }
 
-    /// `node` hears nothing from `deaf_to` and what it says does not reach `mute_to`; in place of
-    /// what was cut before. Only packets between brokers: clients reach all of them.
+    /// Drops `node`'s packets from `deaf_to` and to `mute_to`, replacing earlier rules. Client
+    /// traffic is unaffected.
     pub(crate) fn cut(&self, node: usize, deaf_to: &[usize], mute_to: &[usize]) -> Result<()> {
         let rules = rules(deaf_to, mute_to);
         tool::run_command(self.in_broker(node).args(["nft", "-f", "-"]), &rules)
@@ -113,7 +112,7 @@ impl Network {
         tool::words(&format!("ip -n {} link set {} down", self.bridge(), port(node))).map(drop)
     }
 
-    /// Puts a bad wire between the broker and the bridge.
+    /// Degrades the link between the broker and the bridge.
     pub(crate) fn degrade(&mut self, node: usize, wire: BadWire, seed: u64) -> Result<()> {
         let BadWire { delay_ms, jitter_ms, loss_percent } = wire;
         let (bridge, port) = (self.bridge(), port(node));
@@ -122,7 +121,7 @@ impl Network {
              loss {loss_percent}%"
         );
         if tool::words(&netem).is_ok() {
-            // That was the way to the broker; this is the way from it.
+            // Repeat for the outbound direction.
             let back = format!("tc -n {} qdisc add dev eth0 root", self.broker(node));
             let netem = netem.split_once("root").map_or("", |(_, rest)| rest);
             tool::words(&format!("{back}{netem}"))?;
@@ -149,7 +148,7 @@ impl Network {
         tool::words(&format!("ip -n {bridge} link set {far} master hub")).map(drop)
     }
 
-    /// Everything reaches everything again.
+    /// Restores full connectivity.
     pub(crate) fn heal(&mut self) -> Result<()> {
         let bridge = self.bridge();
         for (node, wire) in std::mem::take(&mut self.wires) {
@@ -184,8 +183,7 @@ impl Drop for Network {
     }
 }
 
-/// Removes what harnesses left behind that were killed: namespaces that carry the number of no
-/// process.
+/// Removes namespaces whose harness process no longer exists.
 pub(crate) fn sweep() -> Result<()> {
     for line in tool::words("ip netns list")?.lines() {
         let name = line.split_whitespace().next().unwrap_or_default();
@@ -198,17 +196,16 @@ pub(crate) fn sweep() -> Result<()> {
     Ok(())
 }
 
-/// The bridge's end of a broker's cable.
+/// Returns the bridge-side interface of a broker's link.
 fn port(id: usize) -> String {
     format!("broker-{id}")
 }
 
-/// Not by `ip netns exec`, which gives each program mounts of its own: a disk could not be
-/// unmounted under it.
+/// Avoids `ip netns exec`, whose private mount namespace would prevent unmounting disks.
 fn inside(name: &str) -> Command {
     let mut command = Command::new("nsenter");
     command.arg(format!("--net=/run/netns/{name}"));
-    // It ends with the harness, however that ends.
+    // Kill the child when the harness exits.
     command.args(["setpriv", "--pdeathsig", "KILL"]);
     command
 }
@@ -240,7 +237,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rules_replace_what_was_there_and_name_each_direction() {
+    fn rules_replace_previous_ones_in_both_directions() {
         let text = rules(&[0, 2], &[1]);
         assert!(text.starts_with("table inet faults\ndelete table"), "{text}");
         assert!(text.contains("hook input priority 0;\nip saddr { 10.77.0.1, 10.77.0.3 } drop"));

@@ -8,7 +8,7 @@ use crate::load;
 use crate::run::Outcome;
 use crate::scenario::Scenario;
 
-/// A run in the report: its error, when it did not come to a verdict.
+/// A run's outcome or error.
 #[derive(Debug)]
 pub(crate) struct Row {
     pub(crate) scenario: Scenario,
@@ -16,12 +16,12 @@ pub(crate) struct Row {
     pub(crate) outcome: Result<Outcome, String>,
 }
 
-/// Why a record that is there twice may be no breach.
+/// Explanation of duplicates that are not violations.
 const SENT_AGAIN: &str = "when a partition reports a batch out of order, librdkafka begins a new producer epoch and sends \
     again what another partition has already (https://github.com/confluentinc/librdkafka/issues/4953)";
 
 impl Row {
-    /// Whether it came out as it should: clean, or with what a control breaks.
+    /// Returns whether the run was clean or, for a control, had the expected violation.
     pub(crate) fn is_good(&self) -> bool {
         let Ok(outcome) = &self.outcome else { return false };
         match self.scenario.breaks {
@@ -33,7 +33,7 @@ impl Row {
         }
     }
 
-    /// What to print of it at once.
+    /// Returns the summary printed after the run.
     pub(crate) fn summary(&self) -> String {
         let word = if self.is_good() { "good" } else { "BAD" };
         let mut text = format!("{word}: {}\n", self.cells().join(" | "));
@@ -78,7 +78,7 @@ impl Row {
     }
 }
 
-/// Breaches of all other rules, and what else went wrong.
+/// Counts the remaining violations and problems.
 fn others(row: &Row) -> usize {
     const OTHERS: [Rule; 12] = [
         Rule::Inconsistent,
@@ -142,8 +142,7 @@ pub(crate) fn markdown(rows: &[Row], seed: u64) -> String {
     text
 }
 
-/// Each scenario once, with what its first run has noted, and the records that any of its runs has
-/// twice.
+/// Describes each scenario, with its first run's notes and any duplicates.
 fn stories(rows: &[Row]) -> String {
     let mut text = String::new();
     for (number, row) in rows.iter().enumerate() {
@@ -164,7 +163,6 @@ fn stories(rows: &[Row]) -> String {
     text
 }
 
-/// What these runs do not show.
 const LIMITS: &str = "\n\n## Limits of these tests\n\nOnly processes are killed, so unsynced \
     data survives in the page cache. The simulator covers power loss. Disk faults affect writes \
     and syncs, not reads. A slow disk is throttled by operation count. Without `netem` in the \

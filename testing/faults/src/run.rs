@@ -11,10 +11,10 @@ use crate::command::Subject;
 use crate::load::{Care, Drivers, Load};
 use crate::scenario::Scenario;
 
-/// Load before the fault, and after everything is whole again.
+/// Workload duration before the fault and after recovery.
 const CALM: u64 = 3;
 
-/// What all runs have in common.
+/// Setup shared by all runs.
 #[derive(Debug)]
 pub(crate) struct Setup {
     pub(crate) subject: Subject,
@@ -32,21 +32,19 @@ pub(crate) struct Run {
     load: Load,
     pub(crate) cluster: Cluster,
     pub(crate) random: fastrand::Rng,
-    /// What is under test.
     pub(crate) subject: Subject,
-    /// What the cluster began with, in a scenario that upgrades it.
+    /// The initial release in an upgrade scenario.
     pub(crate) older: Option<Subject>,
     notes: Vec<String>,
     problems: Vec<String>,
 }
 
-/// How a run came out.
 #[derive(Debug)]
 pub(crate) struct Outcome {
     pub(crate) verdict: Verdict,
-    /// Worth telling.
+    /// Observations for the report.
     pub(crate) notes: Vec<String>,
-    /// Wrong, though no record suffered.
+    /// Failures that affected no records.
     pub(crate) problems: Vec<String>,
 }
 
@@ -82,7 +80,7 @@ impl Run {
     fn judge(mut self) -> Result<Outcome> {
         let history = self.load.finish(&self.cluster)?;
         let verdict = check::check(&history);
-        // The last two of three have no majority any more, and must end all the same.
+        // The last two of three brokers must shut down even without a quorum.
         for id in 0..self.cluster.size() {
             if let Err(error) = self.cluster.terminate(id) {
                 self.problems.push(format!("at the end: {error:#}"));
@@ -91,7 +89,7 @@ impl Run {
         Ok(Outcome { verdict, notes: self.notes, problems: self.problems })
     }
 
-    /// Lets the load go on.
+    /// Runs the workload for `seconds`.
     pub(crate) fn load_for(&mut self, seconds: u64) -> Result<()> {
         std::thread::sleep(Duration::from_secs(seconds));
         self.load.check_alive()
@@ -126,7 +124,7 @@ impl Run {
         self.cluster.leader(partition)
     }
 
-    /// So many brokers, in any order.
+    /// Picks `count` random brokers.
     pub(crate) fn some_brokers(&mut self, count: usize) -> Vec<usize> {
         let mut all: Vec<usize> = (0..self.cluster.size()).collect();
         self.random.shuffle(&mut all);
@@ -139,14 +137,14 @@ impl Run {
         (0..self.cluster.size()).filter(|id| !these.contains(id)).collect()
     }
 
-    /// Starts what does not run, as a service manager would, and notes what ended by itself.
+    /// Restarts stopped brokers, as a service manager would, and records unexpected exits.
     pub(crate) fn start_missing(&mut self) -> Result<()> {
         let said = self.cluster.start_missing()?;
         self.notes.extend(said);
         Ok(())
     }
 
-    /// Notes what has ended by itself.
+    /// Records unexpected exits.
     pub(crate) fn note_ended(&mut self) -> Result<()> {
         for broker in &mut self.cluster.brokers {
             self.notes.extend(broker.ended()?);

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail};
 
-/// Runs a program to its end and gives its output; fails if it fails, with what it wrote.
+/// Runs a program and returns its output, which is also included in any error.
 pub(crate) fn run<S: AsRef<OsStr>>(
     program: &str,
     arguments: impl IntoIterator<Item = S>,
@@ -14,13 +14,13 @@ pub(crate) fn run<S: AsRef<OsStr>>(
     run_command(Command::new(program).args(arguments), "")
 }
 
-/// The same, of words in one text.
+/// Runs a whitespace-separated command line.
 pub(crate) fn words(text: &str) -> Result<String> {
     let mut words = text.split_whitespace();
     run(words.next().context("no program to run")?, words)
 }
 
-/// The same, with text on standard input.
+/// Runs a command with `input` on stdin.
 pub(crate) fn run_command(command: &mut Command, input: &str) -> Result<String> {
     let mut child = command
         .stdin(Stdio::piped())

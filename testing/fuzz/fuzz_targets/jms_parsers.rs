@@ -1,4 +1,4 @@
-//! Any bytes as an AMQP message, as frames of AMQP and of STOMP, and as a broker's URL.
+//! Fuzzes the AMQP, STOMP and broker URL parsers.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {

@@ -1,4 +1,4 @@
-//! Any bytes as the records of a topic of offset syncs.
+//! Fuzzes the offset sync parser.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {

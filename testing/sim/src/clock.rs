@@ -13,13 +13,13 @@ impl MachineClock {
         Self { offset_ms: random.i64(0..10_000), drift: random.i64(-50..=50) }
     }
 
-    /// Milliseconds at a moment of the world's time.
+    /// Converts simulation time to this clock's milliseconds.
     pub(crate) fn at(&self, now: u64) -> u64 {
         let now = now as i64;
         (now + now * self.drift / 1000 + self.offset_ms).max(0) as u64
     }
 
-    /// The clock is set.
+    /// Steps the clock by `ms`.
     pub(crate) fn jump(&mut self, ms: i64) {
         self.offset_ms += ms;
     }

@@ -1,22 +1,21 @@
-//! Deterministic simulation: a world made from a seed, and scenarios that check what must never
-//! happen in it.
+//! Deterministic simulation: seeded scenarios that check safety invariants.
 //!
-//! | module | what |
+//! | module | purpose |
 //! |---|---|
-//! | [`log_crash`] | a partition's log through crashes: nothing durable is lost, nothing false is read |
-//! | [`many`] | many seeds over all cores |
-//! | [`metadata_crash`] | the metadata log through crashes: every answered command is there, none is half there |
+//! | [`log_crash`] | partition log crashes: no durable data is lost and no corrupt data is read |
+//! | [`many`] | runs seeds in parallel |
+//! | [`metadata_crash`] | metadata log crashes: commands are atomic, and durable once acknowledged |
 //! | [`cluster`] | whole clusters: quorum, controllers, replicas, producers, consumers, groups, reassignments |
-//! | [`connect`] | Connect workers and their group's coordinator: no task runs twice at a time, all run after healing |
+//! | [`connect`] | Connect workers and their coordinator: no task runs twice concurrently, and all run after healing |
 //! | [`streams`](mod@streams) | the workers of a Streams app on such a cluster: counts and joins are exact |
 //! | [`quorum`](mod@quorum) | a whole metadata quorum: network, clocks, disks, changes of the voters |
-//! | `network`, `clock`, `seams`, `metadata_check` | what the worlds share |
+//! | `network`, `clock`, `seams`, `metadata_check` | shared components |
 //!
-//! The scenarios run the product's own code (`storage`, `quorum`, `connect-group`, `streams`) and
-//! know no time but their own steps: the same seed gives the same run.
+//! Scenarios run production code (`storage`, `quorum`, `connect-group`, `streams`) on simulated
+//! time, so a seed always reproduces the same run.
 //!
-//! A scenario that cannot fail proves nothing, so each can be told to break a rule ([`Planted`],
-//! [`quorum::Bug`](mod@quorum)); tests check that the broken rule is found.
+//! Each scenario supports injected bugs ([`Planted`], [`quorum::Bug`](mod@quorum)), and tests
+//! verify that its checks detect them.
 
 #![cfg(feature = "hooks")]
 
@@ -34,30 +33,30 @@ pub mod streams;
 
 pub use sim_disk::SimDisk;
 
-/// A bug made on purpose, to see that the checks find it.
+/// A bug injected to validate the checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Planted {
-    /// The disk says "synced" and does nothing.
+    /// The disk reports a successful sync without syncing.
     SyncDoesNothing,
-    /// What was only appended is taken for acknowledged.
+    /// Appended records are acknowledged before they are synced.
     AcknowledgeBeforeSync,
-    /// After a crash nobody checks the CRCs of what was not flushed: a disk may have written the
-    /// end of a batch, and not its middle.
+    /// Recovery skips CRC checks of unflushed data, although a disk may have written the end of a
+    /// batch but not its middle.
     TailsTrusted,
-    /// A log's first flush leaves out one of its syncs.
+    /// A log's first flush skips one of its syncs.
     FirstSyncLeftOut(storage::planted::FirstSync),
-    /// A log forgets something of its transactions.
+    /// A log loses part of its transaction state.
     Forgotten(storage::planted::Forgotten),
 }
 
-/// What a scenario found to be wrong, with the step at which it did.
+/// An invariant violation found by a scenario.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("seed {seed}, step {step}: {what}")]
 pub struct Violation {
-    /// Gives this very run again.
+    /// The seed that reproduces the run.
     pub seed: u64,
-    /// Counts from 0.
+    /// The zero-based step at which the violation was found.
     pub step: u32,
-    /// The broken rule.
+    /// Description of the violation.
     pub what: String,
 }

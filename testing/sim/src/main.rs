@@ -1,7 +1,8 @@
-//! Runs any number of seeds: `cargo run --release -p sim -- [quorum | connect | streams | cluster
-//! --scenario NAME] --seeds 10000 [--first N]`. One seed again: `--first N --seeds 1`; `--trace`
-//! then tells everything that happened in a quorum or a cluster, `--bug NAME` plants a known
-//! mistake. `explore` goes through every order of a few events in small quorums instead.
+//! Runs simulations: `cargo run --release -p sim -- [quorum | connect | streams | cluster
+//! --scenario NAME] --seeds 10000 [--first N]`. Replay a seed with `--first N --seeds
+//! 1`. `--trace` prints every quorum or cluster event, and `--bug
+//! NAME` injects a known bug. `explore` instead searches all orderings of a few events in small
+//! quorums.
 #![allow(clippy::print_stdout)] // a command line tool
 
 use std::process::ExitCode;
@@ -15,7 +16,6 @@ const METADATA_STEPS: u32 = 100;
 
 const USAGE: &str = "usage: sim [quorum | cluster | connect | streams | all | bugs | explore] [--scenario NAME] [--first SEED] [--seeds COUNT] [--trace] [--bug NAME]";
 
-/// What is run.
 #[derive(Default, Clone, Copy, PartialEq, Eq)]
 enum World {
     #[default]
@@ -26,14 +26,12 @@ enum World {
     Streams,
     /// The quorum, all scenarios of a cluster, Connect and Streams, over all cores.
     All,
-    /// Every bug that is planted in a cluster, in Connect or in Streams: in how many seeds it is
-    /// found.
+    /// Reports how many seeds it takes to find each injected cluster, Connect and Streams bug.
     Bugs,
-    /// All that may happen to quorums of a few nodes, within bounds.
+    /// Bounded exhaustive search over small quorums.
     Explore,
 }
 
-/// What was asked for.
 #[derive(Default)]
 struct Arguments {
     world: World,
@@ -214,7 +212,7 @@ impl Arguments {
         found.map(|(_, bug)| Some(*bug)).ok_or_else(|| format!("no bug '{wanted}': {names:?}"))
     }
 
-    /// The command that runs one seed again.
+    /// Returns the command that replays a seed.
     fn again(&self, seed: u64) -> String {
         let world = match self.world {
             World::Logs | World::All | World::Bugs | World::Explore => String::new(),

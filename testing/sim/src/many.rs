@@ -1,4 +1,4 @@
-//! Many seeds over all cores, scenario by scenario.
+//! Runs the seeds of each scenario in parallel.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -7,25 +7,25 @@ use std::time::{Duration, Instant};
 use crate::cluster::{self, Bug, Scenario};
 use crate::{Violation, connect, quorum, streams};
 
-/// What many seeds of one scenario gave.
+/// Aggregate results of one scenario.
 #[derive(Debug)]
 pub struct Row {
-    /// The scenario, as the command line calls it.
+    /// The scenario's command-line name.
     pub name: &'static str,
     /// Seeds that were run.
     pub seeds: u64,
-    /// How long that took.
+    /// Elapsed wall-clock time.
     pub wall: Duration,
-    /// How long the runs were by their own time.
+    /// Total simulated time.
     pub simulated: Duration,
-    /// The failed seed that is the first of all, if one failed.
+    /// The violation from the lowest failing seed, if any.
     pub failed: Option<Violation>,
 }
 
-/// What is simulated.
+/// The system to simulate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum What {
-    /// The metadata quorum by itself.
+    /// The metadata quorum in isolation.
     Quorum,
     /// A whole cluster.
     Cluster(Scenario),
@@ -45,7 +45,7 @@ impl What {
             .collect()
     }
 
-    /// As the command line calls it.
+    /// Returns the command-line name.
     pub fn name(self) -> &'static str {
         match self {
             What::Quorum => "quorum",
@@ -55,7 +55,7 @@ impl What {
         }
     }
 
-    /// The command that runs a seed again.
+    /// Returns the command that replays a seed.
     pub fn again(self, seed: u64) -> String {
         let what = match self {
             What::Quorum | What::Connect | What::Streams => self.name().to_owned(),
@@ -64,7 +64,7 @@ impl What {
         format!("cargo run --release -p sim -- {what} --first {seed} --seeds 1 --trace")
     }
 
-    /// Runs one seed; gives the simulated milliseconds.
+    /// Runs one seed and returns the simulated milliseconds.
     fn run(self, seed: u64) -> Result<u64, Violation> {
         match self {
             What::Quorum => quorum::run(seed, None, false).map(|report| report.simulated_ms),
@@ -77,8 +77,8 @@ impl What {
     }
 }
 
-/// Looks for each planted bug in its scenario, on all cores; gives it with the first seed that
-/// shows it, if one of `seeds` does.
+/// Searches up to `seeds` seeds for each injected bug in parallel. Returns each bug with its first
+/// violation, if any.
 pub fn find_bugs(bugs: &[Bug], seeds: u64) -> Vec<(Bug, Option<Violation>)> {
     let (next, found) = (AtomicU64::new(0), Mutex::new(Vec::new()));
     let work = || {
@@ -98,7 +98,7 @@ pub fn find_bugs(bugs: &[Bug], seeds: u64) -> Vec<(Bug, Option<Violation>)> {
     found.into_inner().unwrap_or_default()
 }
 
-/// Runs seeds on as many threads as there are processors. After a failed seed no more are begun.
+/// Runs seeds on one thread per core. Starts no more seeds after a failure.
 pub fn run(what: What, first: u64, seeds: u64) -> Row {
     let begun = Instant::now();
     let (next, done, simulated) = (AtomicU64::new(0), AtomicU64::new(0), AtomicU64::new(0));

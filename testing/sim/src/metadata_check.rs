@@ -1,4 +1,4 @@
-//! [`MetadataChecker`]: metadata is one history, whoever tells it.
+//! [`MetadataChecker`]: all nodes report the same metadata history.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -7,24 +7,23 @@ use std::sync::Arc;
 use quorum::node::QuorumNode;
 use quorum::{MetadataImage, MetadataRecord};
 
-/// What the nodes of a quorum have shown so far.
 #[derive(Debug, Default)]
 pub(crate) struct MetadataChecker {
     /// The leader of every epoch.
     pub(crate) leaders: BTreeMap<i32, i32>,
-    /// The image at every offset that anybody took for committed.
+    /// The image at every offset that any node considered committed.
     images: BTreeMap<u64, Arc<MetadataImage>>,
-    /// End, epoch and bytes of every frame that anybody took for committed, by its first offset.
+    /// End, epoch and bytes of every frame that any node considered committed, by first offset.
     frames: BTreeMap<u64, (u64, i32, bytes::Bytes)>,
 }
 
 impl MetadataChecker {
-    /// The newest image that anybody took for committed.
+    /// Returns the newest image that any node considered committed.
     pub(crate) fn newest(&self) -> Option<&Arc<MetadataImage>> {
         self.images.last_key_value().map(|(_, image)| image)
     }
 
-    /// Somebody says who leads.
+    /// Records the reported leader of an epoch.
     pub(crate) fn leads(&mut self, leader: i32, epoch: i32) -> Result<(), String> {
         match *self.leaders.entry(epoch).or_insert(leader) {
             known if known == leader => Ok(()),
@@ -32,8 +31,8 @@ impl MetadataChecker {
         }
     }
 
-    /// A node publishes an image; `before` is the offset of the one before it. `committed` is given
-    /// the records of every frame that nobody took for committed before.
+    /// Checks a published image. `before` is the previous image's offset. Calls `committed` with
+    /// the records of each newly committed frame.
     pub(crate) fn published(
         &mut self,
         node: &QuorumNode,
@@ -55,7 +54,7 @@ impl MetadataChecker {
         self.frames_agree(node, before.max(node.log().start_offset())..offset, committed)
     }
 
-    /// The frames that a node took for committed are those that others did.
+    /// Checks that a node's committed frames match those of other nodes.
     fn frames_agree(
         &mut self,
         node: &QuorumNode,
@@ -66,7 +65,7 @@ impl MetadataChecker {
         while at < to {
             let frames = node.log().frames(at, 4096).map_err(|e| e.to_string())?;
             if frames.is_empty() {
-                return Ok(()); // a snapshot has them
+                return Ok(()); // covered by a snapshot
             }
             for frame in frames.into_iter().filter(|frame| frame.end_offset() <= to) {
                 at = frame.end_offset();

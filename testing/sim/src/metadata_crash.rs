@@ -1,4 +1,4 @@
-//! The metadata log through crashes: every answered command is there, and none is half there.
+//! Crash simulation of the metadata log: commands are atomic, and durable once acknowledged.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -14,24 +14,23 @@ use sim_disk::{SimDisk, data_dir};
 /// Small, so that short runs compact often.
 const COMPACT_FROM_BYTES: u64 = 2_000;
 
-/// What a run did.
+/// Statistics of a run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Report {
     /// Crashes survived.
     pub crashes: u32,
-    /// Topics in the end.
+    /// Final number of topics.
     pub topics: usize,
-    /// Times that the log was compacted.
+    /// Log compactions.
     pub compactions: u32,
-    /// Times that it could not go on after that.
+    /// Fatal failures during compaction.
     pub failures: u32,
 }
 
-/// Runs the scenario for `steps` random steps: commands of a topic with its partitions each, in
-/// groups that share a sync, and crashes.
+/// Runs `steps` random steps: crashes, and topic commands in groups that share a sync.
 ///
 /// # Errors
-/// The first broken rule.
+/// Returns the first invariant violation.
 pub fn run(seed: u64, steps: u32, planted: Option<Planted>) -> Result<Report, Violation> {
     let disk = SimDisk::new(seed);
     if planted == Some(Planted::SyncDoesNothing) {
@@ -59,15 +58,15 @@ pub fn run(seed: u64, steps: u32, planted: Option<Planted>) -> Result<Report, Vi
                 image = image.with(records).map_err(|error| wrong(error.to_string()))?;
             }
             answered = image.clone();
-            // No descriptor is left to sync the folder after the new snapshot, or the new log, has
-            // its name.
+            // Run out of file descriptors for the directory sync after renaming the new snapshot or
+            // log.
             let fails = random.u8(..10) == 0;
             if fails {
                 disk.fail_dir_sync_after(random.u32(..2));
             }
             match log.compact_if_large(&image) {
                 Ok(compacted) => report.compactions += u32::from(compacted),
-                // The process ends, and is started again.
+                // The process exits and restarts.
                 Err(_) if fails => {
                     disk.kill();
                     (log, image) = reopen(&disk, &answered).map_err(wrong)?;
@@ -95,7 +94,7 @@ fn reopen(
     Ok((log, image))
 }
 
-/// Everything is synced before it is answered, so the image must be just the answered one.
+/// Commands are synced before they are acknowledged, so the images must be equal.
 fn check(answered: &MetadataImage, found: &MetadataImage) -> Result<(), String> {
     if found == answered {
         return Ok(());

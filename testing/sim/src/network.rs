@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use quorum::raft::NoAnswer;
 
-/// What happens to a message.
+/// Network fault rates.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Weather {
-    /// Of 1000 messages so many are lost.
+    /// Lost messages per 1000.
     pub(crate) lost: u32,
-    /// Of 1000 messages so many arrive twice.
+    /// Duplicated messages per 1000.
     pub(crate) twice: u32,
-    /// Of 1000 messages so many are very late.
+    /// Heavily delayed messages per 1000.
     pub(crate) late: u32,
 }
 
@@ -27,11 +27,11 @@ impl Weather {
     }
 }
 
-/// Links between machines, each way by itself.
+/// Unidirectional links between machines.
 #[derive(Debug)]
 pub(crate) struct Network {
     pub(crate) weather: Weather,
-    /// Until when nothing goes from one machine to another.
+    /// End time of each link's outage.
     cut: BTreeMap<(usize, usize), u64>,
 }
 
@@ -40,7 +40,7 @@ impl Network {
         Self { weather, cut: BTreeMap::new() }
     }
 
-    /// How long each copy of a message takes; none arrives when it is lost.
+    /// Returns the delay of each copy of a message. A lost message has no copies.
     pub(crate) fn delays(
         &self,
         now: u64,
@@ -59,9 +59,8 @@ impl Network {
         (0..copies).map(|_| delay()).collect()
     }
 
-    /// What a transport may tell its caller about a request to a machine with a process or without:
-    /// nothing, silence, or a refused connection. Now and then it is refused although the process
-    /// lives (a full backlog, a wrong address).
+    /// Picks the failure that the transport reports: none, a timeout or connection refused.
+    /// Connections to a live process are occasionally refused too (full backlog, wrong address).
     pub(crate) fn gives_up(random: &mut fastrand::Rng, alive: bool) -> Option<NoAnswer> {
         let noticed = if alive { random.u32(..1000) < 2 } else { random.bool() };
         let refused = noticed && (alive || random.bool());
@@ -72,18 +71,17 @@ impl Network {
         self.cut.get(&(from, to)).is_some_and(|until| now < *until)
     }
 
-    /// Cuts one way.
+    /// Cuts a link in one direction.
     pub(crate) fn cut(&mut self, from: usize, to: usize, until: u64) {
         self.cut.insert((from, to), until);
     }
 
-    /// Cuts both ways.
     pub(crate) fn cut_both(&mut self, one: usize, other: usize, until: u64) {
         self.cut(one, other, until);
         self.cut(other, one, until);
     }
 
-    /// Cuts both ways between two groups.
+    /// Partitions `group` from the other machines.
     pub(crate) fn split(&mut self, group: &[usize], all: usize, until: u64) {
         for a in 0..all {
             for b in 0..all {

@@ -1,10 +1,10 @@
-//! What the controller asks of its surroundings, as a simulation gives it.
+//! Simulated implementations of the controller's dependencies.
 
 use quorum::controller::{ConfigError, ConfigSchema, Entropy};
 use quorum::image::ConfigMap;
 use quorum::record::ConfigResource;
 
-/// Every config may be anything.
+/// Accepts any config value.
 #[derive(Debug)]
 pub(crate) struct AnyConfig;
 
@@ -26,7 +26,6 @@ impl ConfigSchema for AnyConfig {
     }
 }
 
-/// Random bytes of the simulation.
 #[derive(Debug)]
 pub(crate) struct Seeded(pub(crate) fastrand::Rng);
 

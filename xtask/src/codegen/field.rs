@@ -1,4 +1,4 @@
-//! How one field looks in Rust: its name, type, default, and the code that reads and writes it.
+//! Rust code generation for a field: name, type, default, decoding and encoding.
 
 use anyhow::{Context, bail};
 use serde_json::Value;
@@ -11,7 +11,7 @@ pub(super) struct RustField<'a> {
     pub(super) field: &'a Field,
     message: &'a Message,
     struct_name: &'a str,
-    /// Versions in which the field is there, within those of its struct.
+    /// The subset of the struct's versions that contain the field.
     present: Versions,
 }
 
@@ -32,7 +32,7 @@ impl<'a> RustField<'a> {
         }
     }
 
-    /// Records of responses can hold file regions, and have a null of their own.
+    /// Response records can hold file regions and represent null themselves.
     fn is_response_records(&self) -> bool {
         self.field.ty == Type::Records && self.message.kind == Kind::Response
     }
@@ -50,17 +50,17 @@ impl<'a> RustField<'a> {
         if self.is_option() { format!("Option<{plain}>") } else { plain }
     }
 
-    /// Kafka's default, and whether Rust's `Default` of the type is the same.
+    /// Returns Kafka's default and whether it equals the Rust type's `Default`.
     pub(super) fn default(&self) -> anyhow::Result<(String, bool)> {
         let value = match &self.field.default {
             Some(Value::Null) if self.is_option() => return Ok(("None".to_owned(), true)),
-            // Null in versions that this Kafka does not speak any more, so the type has no null.
+            // Nullable only in versions that Kafka has dropped, so the type is not nullable.
             Some(Value::Null) | None => None,
             Some(Value::String(text)) => Some(text.clone()),
             Some(other) => Some(other.to_string()),
         };
         let (plain, natural) = self.plain_default(value.as_deref())?;
-        // Records have no empty default in Kafka, they are null.
+        // In Kafka, records default to null, not empty.
         if self.field.ty == Type::Records && self.is_option() {
             return Ok(("None".to_owned(), true));
         }
@@ -97,7 +97,7 @@ impl<'a> RustField<'a> {
         }
     }
 
-    /// Whether values of this type need a `&` in signatures and comparisons; plain numbers do not.
+    /// Numbers, unlike other types, need no `&` in signatures and comparisons.
     fn is_number(&self) -> bool {
         matches!(
             self.field.ty,
@@ -112,7 +112,7 @@ impl<'a> RustField<'a> {
         )
     }
 
-    /// A condition that holds when the field is not at its default.
+    /// Returns an expression that is true when the field differs from its default.
     pub(super) fn is_set(&self) -> anyhow::Result<String> {
         let name = self.name();
         let (default, _) = self.default()?;
@@ -141,7 +141,7 @@ impl<'a> RustField<'a> {
         When::new(self.present, known)
     }
 
-    /// Whether lengths are in compact form, as an expression; `flex` is a local variable.
+    /// Returns an expression that is true when lengths are compact. It may use the local `flex`.
     fn compact(&self) -> &'static str {
         if self.field.never_flexible {
             return "false";
@@ -153,7 +153,7 @@ impl<'a> RustField<'a> {
         }
     }
 
-    /// Expression that reads the field out of `d` where it is present.
+    /// Returns an expression that decodes the field from `d`.
     pub(super) fn read(&self) -> String {
         let nullable = When::new(self.field.nullable, self.present);
         let compact = self.compact();
@@ -180,7 +180,7 @@ impl<'a> RustField<'a> {
         }
     }
 
-    /// Statements that write the field into `e` where it is present.
+    /// Returns statements that encode the field into `e`.
     pub(super) fn write(&self) -> String {
         let name = self.name();
         let place = format!("self.{name}");
@@ -312,7 +312,7 @@ fn write_plain(ty: &Type, place: &str, by_value: bool, compact: &str) -> String 
     }
 }
 
-/// The least number of bytes that a value takes in one version.
+/// Returns the minimum encoded size of a value in `version`.
 fn min_bytes(ty: &Type, message: &Message, version: i16) -> usize {
     let flexible = message.flexible.contains(version);
     match ty {
@@ -339,7 +339,6 @@ fn min_bytes(ty: &Type, message: &Message, version: i16) -> usize {
     }
 }
 
-/// `TopicId` → `topic_id`.
 pub(super) fn snake_case(name: &str) -> String {
     let name = name.replace("KRaft", "Kraft");
     let chars: Vec<char> = name.chars().collect();

@@ -1,7 +1,7 @@
 //! Kafka's message JSON (`common/protocol/schemas`) → Rust (`common/protocol/src/generated`).
 //!
-//! `schema` reads the JSON, `field` knows how one field looks in Rust, `structs` writes one struct,
-//! `module` writes one message's file and the list of all of them.
+//! `schema` parses the JSON. `field` and `structs` generate fields and structs, and `module`
+//! generates each message's file and the module list.
 
 mod field;
 mod module;
@@ -43,7 +43,7 @@ pub(crate) fn run(check: bool) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Files that differ from what is wanted, are missing, or are not wanted at all.
+/// Returns the files that are outdated, missing or obsolete.
 fn stale_files(target: &Path, wanted: &BTreeMap<String, String>) -> anyhow::Result<Vec<PathBuf>> {
     let mut stale = Vec::new();
     for (name, text) in wanted {
@@ -63,7 +63,7 @@ fn stale_files(target: &Path, wanted: &BTreeMap<String, String>) -> anyhow::Resu
     Ok(stale)
 }
 
-/// Every file to be generated: name → content.
+/// Returns the generated contents by file name.
 fn generate(schemas: &Path) -> anyhow::Result<BTreeMap<String, String>> {
     let mut messages = Vec::new();
     for folder in [schemas, &schemas.join("own")] {

@@ -1,4 +1,4 @@
-//! The JSON of Kafka's messages.
+//! Parser for Kafka's JSON message schemas.
 
 use anyhow::{Context, bail};
 use serde::Deserialize;
@@ -39,7 +39,7 @@ struct RawStruct {
 struct RawField {
     name: String,
     r#type: String,
-    /// When missing, the field is there where it is tagged.
+    /// Defaults to the tagged versions.
     versions: Option<String>,
     #[serde(default = "none")]
     nullable_versions: String,
@@ -59,7 +59,7 @@ struct RawField {
     _map_key: bool,
     #[serde(rename = "entityType", default)]
     _entity_type: String,
-    /// We share all bytes, whether Kafka does or not.
+    /// Ignored: all byte fields are zero-copy.
     #[serde(rename = "zeroCopy", default)]
     _zero_copy: bool,
 }
@@ -68,12 +68,11 @@ fn none() -> String {
     "none".to_owned()
 }
 
-/// Keeps a written `null` apart from nothing.
+/// Distinguishes an explicit `null` from a missing key.
 fn with_null<'de, D: serde::Deserializer<'de>>(value: D) -> Result<Option<Value>, D::Error> {
     Value::deserialize(value).map(Some)
 }
 
-/// Where a message is used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     Request,
@@ -113,10 +112,10 @@ pub(super) struct Field {
     pub(super) versions: Versions,
     pub(super) nullable: Versions,
     pub(super) tagged: Option<(u32, Versions)>,
-    /// Set when the field's encoding is never the compact one.
+    /// Whether the field never uses the compact encoding.
     pub(super) never_flexible: bool,
     pub(super) ignorable: bool,
-    /// Kafka's default; `Value::Null` is null, `None` is the type's.
+    /// Kafka's default. `Value::Null` means null, and `None` means the type's default.
     pub(super) default: Option<Value>,
 }
 
@@ -138,7 +137,7 @@ pub(super) enum Type {
     Array(Box<Type>),
 }
 
-/// The message of a JSON file with comments; `None` when no version of it is valid any more.
+/// Parses a JSON schema with comments. Returns `None` if the message has no valid versions.
 pub(super) fn parse(text: &str) -> anyhow::Result<Option<Message>> {
     let is_code = |line: &&str| !line.trim_start().starts_with("//");
     let json = text.lines().filter(is_code).collect::<Vec<_>>().join("\n");
@@ -168,8 +167,7 @@ pub(super) fn parse(text: &str) -> anyhow::Result<Option<Message>> {
     }))
 }
 
-/// Adds a struct and everything below it. A common struct that is met again gets the wider range of
-/// versions.
+/// Adds a struct and its nested structs. Revisiting a common struct widens its version range.
 fn collect(
     name: &str,
     versions: Versions,

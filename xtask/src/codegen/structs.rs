@@ -1,4 +1,4 @@
-//! One struct: its definition, default, and the functions that read and write it.
+//! Generates a struct's definition, default, decoder and encoder.
 
 use std::fmt::Write as _;
 
@@ -6,7 +6,6 @@ use super::field::RustField;
 use super::schema::{Message, Struct};
 use super::versions::When;
 
-/// The Rust text of one struct.
 pub(super) fn emit(message: &Message, of: &Struct) -> anyhow::Result<String> {
     let fields: Vec<RustField<'_>> = of
         .fields
@@ -53,7 +52,7 @@ fn definition(message: &Message, of: &Struct, fields: &[RustField<'_>]) -> anyho
     Ok(text)
 }
 
-/// Kafka's words about a field; where they are not for all versions, with the versions.
+/// Returns Kafka's description of a field, with its versions unless it is present in all.
 fn about(field: &RustField<'_>) -> String {
     let about =
         field.field.about.trim().replace('[', "\\[").replace(']', "\\]").replace('<', "\\<");
@@ -66,7 +65,7 @@ fn about(field: &RustField<'_>) -> String {
     }
 }
 
-/// `let flex`, when the struct's code asks for it.
+/// Returns the `let flex` statement if `body` uses the variable.
 fn flex(message: &Message, of: &Struct, body: &str) -> String {
     match When::new(message.flexible, of.versions) {
         When::If(when) if body.contains("flex") => format!("        let flex = {when};\n"),

@@ -1,4 +1,4 @@
-//! Ranges of versions as Kafka writes them: `none`, `3`, `3+`, `3-7`.
+//! Version ranges in Kafka's notation: `none`, `3`, `3+`, `3-7`.
 
 use anyhow::Context;
 
@@ -38,7 +38,7 @@ impl Versions {
     }
 }
 
-/// When a piece of generated code applies, given that the version is known to be within some range.
+/// The condition under which generated code applies, within a known version range.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum When {
     Always,
@@ -63,7 +63,6 @@ impl When {
         }
     }
 
-    /// As a boolean expression.
     pub(super) fn expression(&self) -> &str {
         match self {
             Self::Always => "true",
@@ -78,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranges_are_read_as_kafka_writes_them() {
+    fn parses_kafka_version_ranges() {
         assert_eq!(Versions::parse("0-4").unwrap(), Versions { first: 0, last: 4 });
         assert_eq!(Versions::parse("2+").unwrap(), Versions { first: 2, last: i16::MAX });
         assert_eq!(Versions::parse("3").unwrap(), Versions { first: 3, last: 3 });
@@ -87,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn conditions_say_no_more_than_is_needed() {
+    fn conditions_omit_redundant_bounds() {
         let known = Versions { first: 2, last: 9 };
         let when = |text: &str| When::new(Versions::parse(text).unwrap(), known);
         assert_eq!(when("0+"), When::Always);

@@ -10,8 +10,7 @@ use crate::workspace;
 
 const FILES: [&str; 2] = ["pom.xml", "NoDynamicConfig.java"];
 
-/// Builds the server, once for each content of the project's files, and returns the jar that starts
-/// it.
+/// Builds the server, cached by project content, and returns its executable jar.
 pub(crate) fn install() -> Result<PathBuf> {
     let source = workspace::root().join("services/registry/tests/java/apicurio");
     let root = workspace::cache_dir()?.join("peers/apicurio");

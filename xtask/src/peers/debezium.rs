@@ -1,5 +1,4 @@
-//! Debezium's JDBC sink, a plugin of Kafka Connect, from Maven Central. It brings PostgreSQL's JDBC
-//! driver.
+//! Debezium's JDBC sink for Kafka Connect, from Maven Central. Includes the PostgreSQL JDBC driver.
 
 use std::path::PathBuf;
 
@@ -7,11 +6,11 @@ use anyhow::Result;
 use e2e::install;
 
 pub(super) const VERSION: &str = "3.6.0.Final";
-/// Of Hibernate's connection pool: from the series of Hibernate that the sink brings.
+/// Version of Hibernate's connection pool. Must match the sink's Hibernate series.
 const HIBERNATE_VERSION: &str = "7.2.19.Final";
 
-/// The sink names Hibernate's connection pool by its old group. Jackson and SLF4J are the worker's:
-/// with copies of its own, the task fails.
+/// The sink refers to Hibernate's connection pool by its old group ID. The worker provides Jackson
+/// and SLF4J; duplicates make the task fail.
 fn dependencies() -> String {
     format!(
         r#"
@@ -27,7 +26,7 @@ fn dependencies() -> String {
     )
 }
 
-/// Fetches the jars; gives the plugin's folder.
+/// Fetches the jars and returns the plugin directory.
 pub(crate) fn install() -> Result<PathBuf> {
     install::maven(
         &format!("debezium-jdbc-{VERSION}"),

@@ -8,12 +8,11 @@ use e2e::install;
 /// The version whose messages our codec is generated from.
 pub(crate) const VERSION: &str = "4.3.1";
 
-/// The bridge to the logger, without which Kafka says nothing of its errors: the release that Kafka
-/// brings.
+/// Version of the logging bridge, matching Kafka's Log4j. Without the bridge, Kafka logs no errors.
 const LOG4J_VERSION: &str = "2.25.4";
 
-/// Everything that Kafka's `bin/` scripts put on their class path, and the example applications and
-/// the test driver of its Streams; Maven finds what these need.
+/// Lists the classpath of Kafka's `bin/` scripts, plus the Streams examples and test driver. Maven
+/// resolves transitive dependencies.
 fn dependencies() -> String {
     format!(
         r#"
@@ -27,13 +26,12 @@ fn dependencies() -> String {
     )
 }
 
-/// An installed Kafka.
 #[derive(Debug)]
 pub(crate) struct Kafka {
     jars: PathBuf,
 }
 
-/// Fetches the jars, once for each version of Kafka and of the list.
+/// Fetches the jars, cached by Kafka version and dependency list.
 pub(crate) fn install() -> Result<Kafka> {
     let jars = install::maven(
         &format!("kafka-{VERSION}"),
@@ -43,12 +41,10 @@ pub(crate) fn install() -> Result<Kafka> {
 }
 
 impl Kafka {
-    /// The folder of the jars.
     pub(crate) fn jars(&self) -> &Path {
         &self.jars
     }
 
-    /// The value of `java -cp`.
     pub(crate) fn classpath(&self) -> String {
         format!("{}/*", self.jars.display())
     }

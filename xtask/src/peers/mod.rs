@@ -1,5 +1,5 @@
-//! Software of others that Vltava is tested with, or measured against: installed from its
-//! language's own registry into the cache, by version.
+//! Third-party software for tests and benchmarks, installed from package registries and cached by
+//! version.
 
 pub(crate) mod apicurio;
 pub(crate) mod debezium;
@@ -10,14 +10,14 @@ pub(crate) mod sources;
 
 use crate::packages::Need;
 
-/// It is no program, so it is found by its whole path.
+/// An absolute path, because a library cannot be found through `PATH`.
 const GSSAPI_PLUGIN: &str = if cfg!(target_arch = "aarch64") {
     "/usr/lib/aarch64-linux-gnu/sasl2/libgssapiv2.so"
 } else {
     "/usr/lib/x86_64-linux-gnu/sasl2/libgssapiv2.so"
 };
 
-/// What the installers here, and the clients themselves, need.
+/// Prerequisites of the installers and clients.
 pub(crate) const NEEDS: &[Need] = &[
     Need::debian("kcat", "kcat", "one of the clients under test"),
     Need::debian("java", "default-jre-headless", "Kafka's own clients"),

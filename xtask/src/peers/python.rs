@@ -1,5 +1,5 @@
-//! Python clients, each in a virtual environment of its own: kafka-python, which does not build on
-//! librdkafka, and confluent-kafka, which is librdkafka.
+//! Python clients in separate virtual environments: confluent-kafka, which wraps librdkafka, and
+//! kafka-python, which does not.
 
 use std::path::PathBuf;
 
@@ -13,18 +13,19 @@ const VERSION: &str = "3.0.12";
 const LIBRDKAFKA_VERSION: &str = "2.16.1";
 const AVRO_VERSION: &str = "1.12.2";
 
-/// Makes the environment with kafka-python and gives the path of its Python.
+/// Installs kafka-python and returns the interpreter path.
 pub(crate) fn install() -> Result<PathBuf> {
     environment("kafka-python", VERSION, &[format!("kafka-python[lz4,snappy,zstd]=={VERSION}")])
 }
 
-/// The same with confluent-kafka, which brings its librdkafka.
+/// Installs confluent-kafka, which bundles librdkafka, and returns the interpreter path.
 pub(crate) fn install_librdkafka() -> Result<PathBuf> {
     let package = format!("confluent-kafka=={LIBRDKAFKA_VERSION}");
     environment("confluent-kafka", LIBRDKAFKA_VERSION, &[package])
 }
 
-/// The same with confluent-kafka's serializers for a schema registry, and Apache Avro.
+/// Installs confluent-kafka's schema registry serializers and Apache Avro, and returns the
+/// interpreter path.
 pub(crate) fn install_serializers() -> Result<PathBuf> {
     let packages = [
         format!("confluent-kafka[avro,json,protobuf,schemaregistry]=={LIBRDKAFKA_VERSION}"),
@@ -33,12 +34,12 @@ pub(crate) fn install_serializers() -> Result<PathBuf> {
     environment("serializers", &format!("{LIBRDKAFKA_VERSION}-{AVRO_VERSION}"), &packages)
 }
 
-/// Made once for each version.
+/// Creates a virtual environment, cached by version.
 fn environment(name: &str, version: &str, packages: &[String]) -> Result<PathBuf> {
     let root = workspace::cache_dir()?.join("peers").join(format!("{name}-{version}"));
     let python = root.join("bin/python");
     if !root.join("ready").is_file() {
-        // Debian's Python comes without the module that puts pip into a new environment.
+        // Debian packages `ensurepip` separately from Python.
         if output(command("python3").args(["-c", "import ensurepip, venv"])).is_err() {
             packages::install(&["python3-venv"])?;
         }

@@ -8,7 +8,7 @@ use e2e::install;
 
 use super::{debezium, kafka};
 
-/// Kafka's own jars, Jackson and SLF4J are the worker's.
+/// The worker provides Kafka's jars, Jackson and SLF4J.
 fn dependencies() -> String {
     let (debezium, kafka) = (debezium::VERSION, kafka::VERSION);
     let mirror = ["connect-mirror", "connect-mirror-client"].map(|name| {
@@ -33,7 +33,7 @@ fn dependencies() -> String {
     ) + &mirror.concat()
 }
 
-/// Fetches the jars; gives the plugins' folder.
+/// Fetches the jars and returns the plugin directory.
 pub(crate) fn install() -> Result<PathBuf> {
     install::maven(
         "source-connectors",

@@ -1,5 +1,5 @@
-//! Work without deadlines that uses the cores while a stage waits for brokers, clients or the
-//! linker.
+//! Background jobs without deadlines, which use idle cores while a stage waits for brokers, clients
+//! or the linker.
 
 use std::fs::File;
 use std::os::unix::process::CommandExt;
@@ -10,11 +10,10 @@ use anyhow::{Context, Result, bail};
 
 use crate::{process, workspace};
 
-/// Lines of the log that a failure shows.
+/// Number of log lines shown on failure.
 const LAST_LINES: usize = 200;
 
-/// A program that runs at the lowest priority. If it is dropped before it is done, it is ended with
-/// its children.
+/// A lowest-priority process. Dropping it terminates the process and its children.
 #[derive(Debug)]
 pub(super) struct Job {
     name: String,
@@ -28,7 +27,7 @@ impl Job {
         let file = File::create(&log).with_context(|| format!("cannot write {}", log.display()))?;
         println!("{name} runs in the background, log in {}", log.display());
         command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file);
-        // A group of its own, so that its children have its priority and can be ended with it.
+        // A separate process group lets the children be reniced and terminated together.
         let child = command.process_group(0).spawn();
         let job = Self {
             name: name.to_owned(),
@@ -36,12 +35,12 @@ impl Job {
             log,
         };
         let group = job.child.id().to_string();
-        // Without this it is only in the way.
+        // Best effort: at normal priority the job only slows down the stages.
         process::output(process::command("renice").args(["-n", "19", "-g", &group])).ok();
         Ok(job)
     }
 
-    /// Waits until it is done, and shows its log.
+    /// Waits for the job to finish and prints its log.
     pub(super) fn wait(mut self) -> Result<()> {
         let status = self.child.wait()?;
         let log = String::from_utf8_lossy(&std::fs::read(&self.log)?).into_owned();

@@ -88,7 +88,8 @@ fn troubleshooting_covers_every_condition_reason() -> Result<()> {
     Ok(())
 }
 
-/// Metrics with labels are missing from a scrape until they have a sample, so this reads the source.
+/// Metrics with labels are missing from a scrape until they have a sample, so this reads the
+/// source.
 #[test]
 fn reference_lists_every_metric() -> Result<()> {
     let page = fs::read_to_string(repository("docs/reference/metrics.md"))?;

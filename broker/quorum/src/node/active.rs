@@ -1,4 +1,4 @@
-//! [`Active`]: the controller while this node leads, and who waits for it.
+//! [`Active`]: the active controller and its pending proposals.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,4 @@
-//! [`Proposal`]: a command for the active controller, and whom to tell.
+//! [`Proposal`]: a controller command and its reply channel.
 
 use std::fmt;
 

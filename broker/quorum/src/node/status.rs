@@ -1,4 +1,4 @@
-//! [`QuorumStatus`]: what DescribeQuorum tells.
+//! [`QuorumStatus`]: the state that DescribeQuorum reports.
 
 use protocol::Uuid;
 

@@ -1,4 +1,4 @@
-//! [`Effect`]: what the engine wants done.
+//! [`Effect`]: an action that the engine requests.
 
 use bytes::Bytes;
 

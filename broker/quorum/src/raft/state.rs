@@ -1,4 +1,4 @@
-//! [`Raft`]: what a replica is, and how it becomes something else.
+//! [`Raft`]: a replica's roles and transitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! [`Access`]: what the client of one request may do.
+//! [`Access`]: the permissions of a request's client.
 
 use std::fmt::Display;
 use std::sync::Arc;

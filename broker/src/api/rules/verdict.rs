@@ -1,4 +1,4 @@
-//! [`Verdict`]: what a rule decides about a request.
+//! [`Verdict`]: the result of an authorization rule.
 
 use protocol::{ErrorCode, Request};
 

@@ -1,4 +1,4 @@
-//! [`Transaction`]: a transactional id as its record in the log says, and the changes that it can go through.
+//! [`Transaction`]: the stored state of a transactional id and its transitions.
 //!
 //! ```text
 //!                ┌───────────── InitProducerId ─────────────┐

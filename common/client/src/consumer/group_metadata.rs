@@ -1,4 +1,4 @@
-//! [`GroupMetadata`]: in whose name offsets are committed in a transaction.
+//! [`GroupMetadata`]: the member identity for transactional offset commits.
 
 use std::collections::HashMap;
 

@@ -1,4 +1,4 @@
-//! [`Entity`]: whom a quota is for.
+//! [`Entity`]: the subject of a quota.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,4 +1,4 @@
-//! [`Kind`] and [`Limits`]: what is limited, and to how much.
+//! [`Kind`] and [`Limits`]: quota types and values.
 
 use std::collections::BTreeSet;
 use std::fmt;

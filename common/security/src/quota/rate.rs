@@ -1,4 +1,4 @@
-//! [`Rate`]: what was used in the last windows.
+//! [`Rate`]: usage over recent windows.
 
 use std::collections::VecDeque;
 

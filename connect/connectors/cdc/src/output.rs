@@ -1,5 +1,4 @@
-//! Turns changes into batches of records with their offsets, and leaves out what was delivered
-//! before.
+//! Batches changes into records with offsets, skipping those already delivered.
 
 mod changes;
 mod heartbeats;
@@ -24,18 +23,17 @@ const MAX_BATCH_BYTES: usize = 4 << 20;
 pub(crate) struct Output {
     shared: Arc<Shared>,
     partition: Arc<OffsetMap>,
-    /// None until the database has said where its log is.
+    /// `None` until the database reports its log position.
     position: Option<Position>,
-    /// The changes of the present transaction that the server has sent.
+    /// Number of changes received in the current transaction.
     changes: u64,
-    /// Since when the position is ahead of the last record's offset.
+    /// Time since which the position has been ahead of the last record's offset.
     ahead_since: Option<Instant>,
     last_heartbeat: Instant,
     /// The offsets of tables that this task has written, which Kafka may not have yet.
     table_offsets: BTreeMap<TableName, OffsetMap>,
     batch: Vec<SourceRecord>,
-    /// Read since the batch's first record. Values are views into these bytes, and keep what lies
-    /// beside them in memory.
+    /// Bytes read since the batch began. Values are views that keep these buffers alive.
     bytes: usize,
     sender: mpsc::Sender<Vec<SourceRecord>>,
 }
@@ -85,13 +83,13 @@ impl Output {
         self.position.as_ref().map_or(at_first, |position| position.in_snapshot)
     }
 
-    /// Gives a connector without a position its first one.
+    /// Sets the initial position.
     pub(crate) fn start_at(&mut self, place: Place) {
         let in_snapshot = self.needs_snapshot();
         self.position.get_or_insert(Position::at(place, in_snapshot));
     }
 
-    /// Unless a snapshot of all tables is due.
+    /// Schedules `tables` for a snapshot, unless a full snapshot is pending.
     pub(crate) fn add_to_snapshot(&mut self, tables: impl Iterator<Item = u32>) {
         let is_partial =
             |position: &&mut Position| !position.in_snapshot || !position.tables.is_empty();
@@ -115,12 +113,12 @@ impl Output {
         }
     }
 
-    /// The position, if it has to name the XA transactions that are prepared.
+    /// Returns the position if it must track prepared XA transactions.
     pub(crate) fn position_with_xa_unknown(&mut self) -> Option<&mut Position> {
         self.position.as_mut().filter(|position| position.is_xa_unknown)
     }
 
-    /// All before this place has been read, and the next change is the first of a transaction.
+    /// Advances to a transaction boundary before which everything has been read.
     pub(crate) fn move_to(&mut self, place: Place) {
         self.changes = 0;
         if let Some(position) = self.position.as_mut().filter(|position| position.place != place) {
@@ -160,12 +158,12 @@ impl Output {
         }
     }
 
-    /// Waits until the task has room for the batch. It may be dropped.
+    /// Sends the batch once the task has capacity. Cancel safe.
     pub(crate) async fn hand_over(&mut self) {
         if !self.has_records() {
             return;
         }
-        // Without a task, the reader is about to be ended.
+        // The task is gone, so the reader is about to be aborted.
         let Ok(room) = self.sender.reserve().await else { return std::future::pending().await };
         let next = Vec::with_capacity(self.batch.len());
         room.send(std::mem::replace(&mut self.batch, next));

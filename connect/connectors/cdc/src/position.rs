@@ -1,22 +1,20 @@
-//! How far the log has been delivered, and the source offset that says so.
+//! The delivery position and its source offset encoding.
 
 use connect_api::OffsetMap;
 use serde_json::Value as Json;
 
 use crate::settings::Product;
 
-/// The offset of each record names them. One that is forgotten counts as older than the first
-/// start.
+/// Limited because every offset lists them. An evicted one is treated as predating the first start.
 const MAX_XA_PREPARED: usize = 1000;
 
-/// The transactions before a place have been delivered.
+/// A log position. All earlier transactions have been delivered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Place {
     /// Transactions are in the order of their commit records.
     Lsn(u64),
-    /// Files and positions differ among the servers of a replica set. Debezium's offsets do not
-    /// name the `server`, nor the second in which the file was `created`. After a reset of the
-    /// logs, another file has its name.
+    /// A binlog position, specific to one `server`. `created` (in seconds) detects a file name
+    /// reused after a log reset. Debezium's offsets have neither field.
     Binlog { server: Option<u64>, file: String, created: Option<u64>, pos: u64 },
 }
 
@@ -26,13 +24,13 @@ pub(crate) struct Position {
     /// How much of the transaction at `place` has been delivered. Each change takes three steps,
     /// because it gives up to three records.
     pub(crate) step: u64,
-    /// A snapshot is to be completed before the log is read.
+    /// Whether a snapshot must complete before streaming.
     pub(crate) in_snapshot: bool,
-    /// If there are any, the snapshot has only the tables of PostgreSQL with these ids.
+    /// If non-empty, limits the snapshot to these PostgreSQL table ids.
     pub(crate) tables: Vec<u32>,
-    /// MySQL has not said which XA transactions were prepared at the first start.
+    /// Whether the XA transactions prepared at the first start are unknown.
     pub(crate) is_xa_unknown: bool,
-    /// In that case, the hashes of those that the log has prepared before `place`, and not ended.
+    /// If so, hashes of those prepared in the log before `place` and still open.
     pub(crate) xa_prepared: Vec<u64>,
 }
 
@@ -49,14 +47,14 @@ impl Position {
         self.xa_prepared.push(id);
     }
 
-    /// False if the log has not prepared it.
+    /// Removes a prepared transaction. Returns `false` if its prepare was not seen.
     pub(crate) fn end_xa(&mut self, id: u64) -> bool {
         let before = self.xa_prepared.len();
         self.xa_prepared.retain(|prepared| *prepared != id);
         self.xa_prepared.len() < before
     }
 
-    /// Whether a snapshot of all tables is to be completed, or none.
+    /// Schedules a full snapshot, or clears any pending one.
     pub(crate) fn set_snapshot(&mut self, in_snapshot: bool) {
         (self.in_snapshot, self.tables) = (in_snapshot, Vec::new());
     }
@@ -92,7 +90,7 @@ impl Position {
         offset
     }
 
-    /// Reads our offsets and Debezium's, of which it takes the start of the transaction.
+    /// Parses a Vltava or Debezium offset. The latter resumes at the start of its transaction.
     pub(crate) fn read(product: Product, offset: &OffsetMap) -> Result<Position, String> {
         let number = |key: &str| match offset.get(key) {
             None | Some(Json::Null) => Ok(None),

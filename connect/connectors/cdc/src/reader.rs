@@ -1,4 +1,4 @@
-//! Reads the database, and goes on from its position after each failure that may pass.
+//! Reads the database and resumes from its position after retriable failures.
 
 use std::time::{Duration, Instant};
 
@@ -11,10 +11,10 @@ use crate::{mysql, postgres};
 
 const BACKOFF: Backoff = Backoff::from_millis(50, 10_000);
 
-/// An attempt that has lasted so long has worked, and the waits begin anew.
+/// An attempt that lasts this long resets the backoff.
 const LONG_ATTEMPT: Duration = Duration::from_secs(30);
 
-/// Ends without a failure only with `snapshot.mode=initial_only`.
+/// Runs the reader. Returns `Ok` only with `snapshot.mode=initial_only`.
 pub(crate) async fn run(mut output: Output) -> Result<(), Failure> {
     let shared = output.shared();
     let (settings, mut retries) = (&shared.settings, 0_u32);

@@ -1,4 +1,4 @@
-//! Which tables and columns are captured, and which columns make the key.
+//! Table and column filters, and custom key columns.
 
 use std::fmt;
 
@@ -23,7 +23,7 @@ impl fmt::Display for TableName {
     }
 }
 
-/// Regular expressions, each of which has to match all of a name, in any letter case.
+/// Case-insensitive regular expressions that must match a whole name.
 #[derive(Debug)]
 struct Patterns(Vec<Regex>);
 
@@ -34,7 +34,7 @@ impl Patterns {
         let items = list.split(',').map(str::trim).filter(|item| !item.is_empty());
         let read = |item: &str| {
             let item = item.replace('\0', ",");
-            // Once as it is given, so that an error has the right place.
+            // Compile the original first, so that errors have the right position.
             let regex = Regex::new(&item).and_then(|_| Regex::new(&format!("(?i){item}")));
             regex.map_err(|error| ConfigProblem::invalid(key, format!("{item}: {error}")))
         };
@@ -80,7 +80,7 @@ impl Filter {
 
 #[derive(Debug)]
 pub(crate) struct Selection {
-    /// The namespaces of the server itself.
+    /// System namespaces.
     built_in: &'static [&'static str],
     namespaces: Filter,
     tables: Filter,
@@ -127,7 +127,7 @@ impl Selection {
         self.columns.passes(&format!("{table}.{column}"))
     }
 
-    /// The columns that the configuration names as the table's key.
+    /// Returns the table's configured key columns.
     pub(crate) fn key(&self, table: &TableName) -> Result<Option<&[String]>, Failure> {
         for (tables, columns) in &self.keys {
             if tables.matches(&table.to_string())? {

@@ -1,4 +1,4 @@
-//! A configuration that has been checked.
+//! Validated configuration.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::mapping::Modes;
 use crate::selection::Selection;
 use crate::{keys, mysql, postgres, unsupported};
 
-/// With this key, a source partition is that of a table.
+/// Key that marks a per-table source partition.
 pub(crate) const TABLE: &str = "table";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub(crate) enum Product {
 }
 
 impl Product {
-    /// What holds tables.
+    /// Returns the product's term for a table namespace.
     pub(crate) fn namespace(self) -> &'static str {
         if self == Product::Postgres { "schema" } else { "database" }
     }
@@ -59,7 +59,6 @@ pub(crate) struct Server {
     pub(crate) tls: Tls,
 }
 
-/// The settings of one kind of database.
 #[derive(Debug)]
 pub(crate) enum Database {
     Postgres(postgres::Options),

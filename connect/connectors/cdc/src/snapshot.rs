@@ -1,5 +1,4 @@
-//! The records of a snapshot. Each row is held back until the next one comes, because the last ones
-//! are marked.
+//! Snapshot records. Each row is held until the next arrives, so that last rows can be marked.
 
 use std::sync::Arc;
 
@@ -16,7 +15,7 @@ pub(crate) struct Snapshot<'a> {
     time_us: i64,
     sequence: Value,
     details: Vec<Value>,
-    /// With its mark, unless it turns out to be a last one.
+    /// The held row and the marker to use if it is not a last row.
     held: Option<(Arc<Table>, Vec<Value>, &'static str)>,
 }
 
@@ -35,7 +34,7 @@ impl<'a> Snapshot<'a> {
         self.output
     }
 
-    /// Takes a row that had so many bytes in the server's answer.
+    /// Adds a row, given its size in the server's response.
     pub(crate) async fn add(
         &mut self,
         table: &Arc<Table>,
@@ -54,7 +53,7 @@ impl<'a> Snapshot<'a> {
         Ok(())
     }
 
-    /// Only the offset of the last record says that the snapshot is complete.
+    /// Emits the last record, whose offset marks the snapshot as complete.
     pub(crate) async fn finish(mut self) -> Result<(), Failure> {
         self.output.end_snapshot();
         match self.held {

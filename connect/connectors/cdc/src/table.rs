@@ -20,11 +20,11 @@ pub(crate) struct Table {
     /// Indexes of columns.
     key: Vec<usize>,
     key_schema: Schema,
-    /// For each column, whether the value of a record has it.
+    /// Whether each column is included in the record value.
     is_shown: Vec<bool>,
     row_schema: Schema,
     envelope: Envelope,
-    /// Columns that were required, until a row had null in them.
+    /// Required columns made optional after a null was seen.
     relaxed: Vec<usize>,
 }
 
@@ -77,7 +77,7 @@ impl Table {
         &self.key
     }
 
-    /// Whether a record has the column. The others are null in rows.
+    /// Returns whether records use the column. Unused columns are null in rows.
     pub(crate) fn needs(&self, column: usize) -> bool {
         self.is_shown[column] || self.key.contains(&column)
     }

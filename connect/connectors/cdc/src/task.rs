@@ -1,5 +1,5 @@
-//! The task. The reader runs beside it, so that a poll may be dropped at any time, and the server
-//! gets answers while the task is paused.
+//! The source task. The reader runs separately, so polls are cancel safe and the server gets
+//! replies while the task is paused.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,16 +20,15 @@ use crate::position::Position;
 use crate::reader;
 use crate::settings::{Product, Settings};
 
-/// Longest wait of a poll.
 const POLL: Duration = Duration::from_millis(100);
 
-/// What the task and its reader share.
+/// State shared by the task and its reader.
 #[derive(Debug)]
 pub(crate) struct Shared {
     pub(crate) settings: Settings,
     offsets: Arc<dyn OffsetReader>,
     has_committed: AtomicBool,
-    /// What the reader waits for.
+    /// Reason that the reader is waiting.
     note: Mutex<Option<String>>,
 }
 
@@ -47,7 +46,7 @@ impl Shared {
         self.offsets.offset(partition)
     }
 
-    /// The offset in Kafka, once the worker has committed one for this task.
+    /// Returns the committed position, once the worker has committed one for this task.
     pub(crate) fn committed(&self) -> Option<Position> {
         self.has_committed.load(Ordering::Relaxed).then(|| self.stored().ok()?)?
     }

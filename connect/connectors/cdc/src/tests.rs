@@ -77,7 +77,7 @@ pub(crate) fn deliver(
 }
 
 #[test]
-fn what_cannot_work_is_refused_by_its_key() {
+fn invalid_config_error_names_key() {
     for (product, pairs, key) in [
         (Product::Postgres, "plugin.name=decoderbufs", "plugin.name"),
         (Product::Postgres, "slot.name=My'Slot", "slot.name"),
@@ -113,7 +113,7 @@ proptest! {
     #![proptest_config(crate::seeded())]
 
     #[test]
-    fn a_task_goes_on_after_any_record_of_a_transaction(ids in prop::collection::vec((0..3, 0..3), 1..6)) {
+    fn task_resumes_after_any_record_of_transaction(ids in prop::collection::vec((0..3, 0..3), 1..6)) {
         let change = |(old, new): (i32, i32)| match (old, new) {
             (0, new) => Change::Insert(row(new)),
             (old, 0) => Change::Delete(row(old)),

@@ -1,11 +1,10 @@
-//! Keys of Debezium that would change the result and are not built. Those that only tune it are
-//! ignored.
+//! Unimplemented Debezium keys that would change the output. Tuning keys are ignored.
 
 use connect_api::config::{Config, ConfigKey, ConfigProblem, ConfigType, Importance};
 
 use crate::settings::Product;
 
-/// A key, the value that asks for nothing, and what to know instead.
+/// A key, its no-op value and a hint.
 type Missing = (&'static str, &'static str, &'static str);
 
 const COMMON: &[Missing] = &[
@@ -47,7 +46,7 @@ const MYSQL: &[Missing] = &[
     ("gtid.source.excludes", "", "changes from all servers are read"),
 ];
 
-/// The beginnings of keys that have parameters in their names.
+/// Prefixes of parameterized keys.
 const FAMILIES: [&str; 2] = ["column.mask.", "column.truncate."];
 
 fn of(product: Product) -> impl Iterator<Item = &'static Missing> {
@@ -61,8 +60,7 @@ pub(crate) fn keys(product: Product) -> impl Iterator<Item = ConfigKey> {
     })
 }
 
-/// Debezium passes such keys to its JDBC driver. To ignore one would send the password to a server
-/// that was not checked.
+/// Detects JDBC driver TLS options. Ignoring one would send the password to an unverified server.
 fn asks_driver_for_tls(product: Product, key: &str, value: &str) -> bool {
     let own = if product == Product::Postgres { "database.sslmode" } else { "database.ssl.mode" };
     let is_one_of =

@@ -9,7 +9,7 @@ pub use connect_api::config::{Values, choose};
 /// The largest count or number of milliseconds, as in Java's `int`.
 pub const MAX_NUMBER: i64 = i32::MAX as i64;
 
-/// A key of the configuration, and what is wrong with its value.
+/// An invalid configuration key and its error.
 #[deprecated(since = "0.2.0", note = "use `connect_api::config::ConfigProblem`")]
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{key}: {message}")]
@@ -23,7 +23,7 @@ impl Problem {
         Problem { key: key.to_owned(), message: message.to_string() }
     }
 
-    /// What `validate` and `validate_live` answer.
+    /// Converts a result to the return type of `validate` and `validate_live`.
     pub fn list<T>(checked: Result<T, Problem>) -> Vec<(String, String)> {
         checked.err().map(|problem| (problem.key, problem.message)).into_iter().collect()
     }

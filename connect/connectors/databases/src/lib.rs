@@ -1,8 +1,7 @@
-//! What the connectors for databases share. It must not know any of them.
+//! Code shared by the database connectors. It must not depend on any of them.
 //!
 //! * [`keys`]: defining and reading configuration keys.
-//! * [`tls`]: which certificates of a server are accepted; [`mysql`]: a connection to MySQL or
-//!   MariaDB.
+//! * [`tls`]: server certificate verification; [`mysql`]: connections to MySQL and MariaDB.
 //! * [`time`]: dates and times as microseconds.
 
 pub mod keys;
@@ -22,7 +21,7 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// Waits for a call. It has a thread and a runtime of its own, so that any thread may call this.
+/// Blocks on `call` using a dedicated thread and runtime, so it is safe from any thread.
 pub fn block_on<T: Send>(call: impl AsyncFnOnce() -> T + Send) -> io::Result<T> {
     let run = || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;

@@ -5,13 +5,13 @@ use mysql_async::{Conn, DriverError, Error, OptsBuilder, SslOpts};
 
 use crate::tls::{Tls, TlsMode};
 
-/// It closes its socket when it is dropped.
+/// A connection that closes its socket on drop.
 #[derive(Debug)]
 pub struct Connection(Option<Conn>);
 
 impl Connection {
     pub async fn open(options: OptsBuilder, tls: &Tls) -> Result<Connection, Error> {
-        // Else the driver changes over to whatever Unix socket the server names.
+        // Otherwise the driver switches to any Unix socket that the server names.
         let plain = options.prefer_socket(false);
         let conn = match Conn::new(plain.clone().ssl_opts(ssl_options(tls))).await {
             Err(Error::Driver(DriverError::NoClientSslFlagFromServer))
@@ -34,15 +34,14 @@ impl Connection {
 }
 
 impl Drop for Connection {
-    /// Left to itself, the driver reads the rest of a result in the background, which may be a
-    /// whole table. A disconnect that is begun and not awaited closes the socket at once.
+    /// By default the driver drains the result, possibly a whole table, in the background. Starting
+    /// a disconnect without awaiting it closes the socket immediately.
     fn drop(&mut self) {
         drop(self.0.take().map(|conn| conn.disconnect().now_or_never()));
     }
 }
 
-/// Whenever the driver checks a certificate, it checks the host's name too: its switch against that
-/// has no effect.
+/// The driver always verifies the host name with the certificate. Its opt-out has no effect.
 fn ssl_options(tls: &Tls) -> Option<SslOpts> {
     (tls.mode != TlsMode::Disable).then(|| {
         SslOpts::default()

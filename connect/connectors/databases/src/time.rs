@@ -8,7 +8,7 @@ pub const DAY_US: i64 = 86_400 * SECOND_US;
 
 const EPOCH: DateTime = DateTime::constant(1970, 1, 1, 0, 0, 0, 0);
 
-/// The date and time; none beyond the years -9999 to 9999.
+/// Converts to a date and time, or `None` outside the years -9999 to 9999.
 pub fn civil(us: i64) -> Option<DateTime> {
     EPOCH.checked_add(SignedDuration::from_micros(us)).ok()
 }

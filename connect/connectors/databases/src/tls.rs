@@ -1,4 +1,4 @@
-//! Which certificates of a server are accepted.
+//! Server certificate verification.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -12,28 +12,28 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 
-/// From the weakest to the strongest.
+/// TLS modes, from weakest to strongest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TlsMode {
     Disable,
-    /// TLS with any certificate if the server has it, else none.
+    /// Unverified TLS if the server supports it, else plaintext.
     Prefer,
     /// TLS with any certificate.
     Require,
     /// The certificate is signed by a trusted authority.
     VerifyAuthority,
-    /// And it names the host.
+    /// The certificate is trusted and matches the host.
     VerifyHost,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Tls {
     pub mode: TlsMode,
-    /// A PEM file of the authorities to trust, in the place of those that browsers trust.
+    /// PEM file of CAs to trust instead of the public web roots.
     pub authority: Option<PathBuf>,
 }
 
-/// The settings of rustls that make these checks.
+/// Builds the rustls config for `tls`.
 pub fn client_config(tls: &Tls) -> io::Result<ClientConfig> {
     let roots = match &tls.authority {
         Some(file) if tls.mode != TlsMode::Disable => read_roots(file).ok_or_else(|| {

@@ -1,4 +1,4 @@
-//! What a record does to which document: the first of its lines in a bulk request.
+//! The action line of a record in a bulk request.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
@@ -12,7 +12,7 @@ use crate::keys::ON_NULL;
 use crate::rejected::{Kind, Origin};
 use crate::settings::{Id, OnNull, Settings, Version};
 
-/// Why a record makes no write.
+/// Reason that a record cannot be written.
 pub(crate) type Unfit = (Kind, String);
 
 pub(crate) struct Action<'a> {
@@ -26,7 +26,7 @@ pub(crate) struct Action<'a> {
 }
 
 impl<'a> Action<'a> {
-    /// None for a record that is to be skipped. `id` is a buffer that serves record after record.
+    /// Returns `None` if the record is skipped. `id` is a reusable buffer.
     pub(crate) fn new(
         settings: &'a Settings,
         index: &'a Index,
@@ -62,7 +62,7 @@ impl<'a> Action<'a> {
         Item::new(Origin::of(self.record), self.operation, self.document(), is_by_offset)
     }
 
-    /// The same for all writes of one document; none where only one record has the id.
+    /// Returns a hash that identifies the document, or `None` if its id is unique to the record.
     fn document(&self) -> Option<u64> {
         (self.index.id == Id::Key).then(|| {
             let mut hasher = DefaultHasher::new();
@@ -71,7 +71,6 @@ impl<'a> Action<'a> {
         })
     }
 
-    /// Appends its lines.
     pub(crate) fn write(&self, body: &mut Vec<u8>) -> Result<(), Unfit> {
         self.write_head(body);
         let (before, after): (&[u8], &[u8]) = match self.operation {
@@ -101,7 +100,7 @@ impl<'a> Action<'a> {
             Operation::Update => br#"{"update":{"retry_on_conflict":5,"_index":""#,
             Operation::Delete => br#"{"delete":{"_index":""#,
         });
-        // A name has nothing that JSON escapes.
+        // Index names need no JSON escaping.
         body.extend_from_slice(self.index.name.as_bytes());
         body.push(b'"');
         if !self.id.is_empty() {
@@ -109,8 +108,8 @@ impl<'a> Action<'a> {
             body.extend_from_slice(self.id);
         }
         if let Some(version) = self.version {
-            // The same offset is the same record, which after a reset of the offsets may be
-            // transformed in another way.
+            // An equal offset is the same record, which may be transformed differently after an
+            // offset reset.
             body.extend_from_slice(match self.settings.writing.version {
                 Version::Offset => br#","version_type":"external_gte","version":"#,
                 _ => br#","version_type":"external","version":"#,

@@ -1,4 +1,4 @@
-//! Whether a stored document was made of another record.
+//! Detects whether a stored document came from a different record.
 
 use serde_json::Value as Json;
 
@@ -8,7 +8,7 @@ pub(crate) fn is_another(own: &Json, stored: &Json) -> bool {
     has_fields && stored.is_object() && own != stored && agrees(own, stored) != Some(true)
 }
 
-/// Whether the values that both have are the same; None if there are none.
+/// Compares the values present in both documents; `None` if there are none.
 fn agrees(own: &Json, stored: &Json) -> Option<bool> {
     let both = |one, other| one && other;
     match (own, stored) {

@@ -1,4 +1,4 @@
-//! The connector: it checks the configuration, and gives it to each task.
+//! The connector, which validates the configuration and passes it to each task.
 
 use std::path::Path;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::keys::{URL, Vendor};
 use crate::settings::{Naming, Settings};
 use crate::task::SearchTask;
 
-/// Longest time for all that a validation asks of the servers.
+/// Timeout for all requests of a validation.
 const LIVE_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Copy, Debug)]
@@ -29,7 +29,7 @@ impl Connector for SearchSink {
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
-        // Only a task knows the folder of relative paths.
+        // Only a task knows the base directory of relative paths.
         let files = self.file_keys().iter().filter_map(|key| config.get(*key));
         if files.map(|path| path.trim()).any(|path| !path.is_empty() && !path.starts_with('/')) {
             return Vec::new();
@@ -68,7 +68,7 @@ impl SinkConnector for SearchSink {
     }
 }
 
-/// It has a thread and a runtime of its own, so that any thread may call it.
+/// Uses a dedicated thread and runtime, so any thread can call it.
 fn check_live(settings: &Settings) -> Result<(), ConfigProblem> {
     let failed = |error: std::io::Error| ConfigProblem::invalid(URL, error);
     let run = || {
@@ -84,12 +84,12 @@ fn check_live(settings: &Settings) -> Result<(), ConfigProblem> {
     })
 }
 
-/// A server lets the user in, and has what the connector is not to create.
+/// Checks the credentials, and that resources the connector must not create exist.
 async fn ask(settings: &Settings) -> Result<(), ConfigProblem> {
     let servers = Servers::new(&settings.connection, &ConnectorContext::new("", Path::new("/")))?;
     let root = servers.ask(Method::GET, &[], None).await;
     let root = root.map_err(|why| ConfigProblem::invalid(URL, why))?;
-    // A user who may only write is refused this page.
+    // A write-only user cannot read this page.
     if !matches!(root.status, 200 | 403) {
         return Err(ConfigProblem::invalid(URL, root));
     }

@@ -8,7 +8,7 @@ use crate::keys::IGNORE_KEY;
 use crate::rejected::Kind;
 use crate::settings::Id;
 
-/// The servers refuse a whole request for one longer id.
+/// A longer id makes the server reject the whole request.
 const MAX_ID_BYTES: usize = 512;
 
 fn integer(value: &Value) -> Option<i64> {
@@ -21,7 +21,7 @@ fn integer(value: &Value) -> Option<i64> {
     }
 }
 
-/// Appends a JSON string, or nothing where the server makes the id.
+/// Appends a JSON string, or nothing if the server generates the id.
 pub(crate) fn write_id(id: &mut Vec<u8>, kind: Id, record: &SinkRecord) -> Result<(), Unfit> {
     match (kind, &record.record.key.value) {
         (Id::Generated, _) => {}

@@ -1,5 +1,4 @@
-//! The index or data stream of each topic. Before its first document it is created, and given a
-//! mapping if it has none.
+//! The index or data stream of each topic, created and mapped before its first document.
 
 use std::collections::HashMap;
 
@@ -13,7 +12,7 @@ use crate::http::Servers;
 use crate::settings::{Id, Naming, Settings};
 use crate::{mapping, template};
 
-/// A transformation may make up topics without end.
+/// A transformation can generate unboundedly many topic names.
 const MAX_REMEMBERED: usize = 10_000;
 
 #[derive(Debug)]
@@ -26,7 +25,7 @@ pub(crate) struct Index {
 }
 
 impl Index {
-    /// Fails when the topic can have none.
+    /// Fails if the topic maps to no valid index.
     pub(crate) fn of(settings: &Settings, topic: &str) -> Result<Index, String> {
         let (id, uses_schema) = (settings.writing.id(topic), settings.writing.uses_schema(topic));
         Ok(Index {
@@ -56,7 +55,7 @@ impl Indexes {
         self.0.entry(Str::copy(topic)).or_insert_with(|| Index::of(settings, topic))
     }
 
-    /// Makes the indexes of these records ready. Any failure may pass.
+    /// Prepares the indexes of these records. All errors are retriable.
     pub(crate) async fn prepare(
         &mut self,
         settings: &Settings,
@@ -68,8 +67,7 @@ impl Indexes {
                 .iter()
                 .map(|record| &record.record)
                 .filter(|record| !record.value.value.is_null());
-            // A deletion needs no index, but would make the server create one that a person is to
-            // create.
+            // A deletion needs no index, but would auto-create one that the user should create.
             let is_listed = matches!(settings.naming, Naming::Listed { .. });
             if !is_listed && documents.clone().next().is_none() {
                 continue;
@@ -130,14 +128,14 @@ async fn create(settings: &Settings, servers: &Servers, name: &str) -> Result<()
     }
     let path: &[&str] = if settings.stream.is_some() { &["_data_stream", name] } else { &[name] };
     let answer = servers.ask(Method::PUT, path, None).await?;
-    // Another task was quicker.
+    // Another task created it first.
     if answer.cause().is_some_and(|cause| cause.type_ == "resource_already_exists_exception") {
         return Ok(());
     }
     succeeded(answer).map(drop)
 }
 
-/// A mapping that a person or a template has given stays as it is.
+/// Existing mappings are left unchanged.
 async fn map(
     servers: &Servers,
     name: &str,

@@ -1,7 +1,7 @@
 //! The sink connector for Elasticsearch and OpenSearch.
 //!
-//! It takes the class names and keys of Confluent's and Aiven's connectors. The crate must not know
-//! the worker, REST or Kafka's protocol.
+//! It accepts the class names and keys of Confluent's and Aiven's connectors. This crate must not
+//! depend on the worker, REST or Kafka's protocol.
 //!
 //! ```text
 //! task, running: record ▶ indexes (its name; created, with a mapping) ▶ action, identity, document (two lines of JSON) ▶ bulk (lanes, requests, answers) ▶ http

@@ -1,6 +1,5 @@
-//! Ids of the form `topic+partition+offset` come again when a topic is created anew. Before the
-//! first records of a partition without a committed offset, the task looks whether their ids belong
-//! to other documents.
+//! Detects id collisions after a topic is recreated. For a partition without a committed offset,
+//! the task checks whether the first `topic+partition+offset` ids belong to other documents.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -89,8 +88,7 @@ fn react(settings: &Settings, index: &str, id: &str) -> Result<(), ConnectError>
     Ok(())
 }
 
-/// A closed index takes the writes once it is opened. But behind an alias, an old index may stay
-/// closed for ever.
+/// A closed index can be reopened, but one behind an alias may stay closed permanently.
 pub(crate) fn must_ask_again(answer: &Answer, index: &str) -> bool {
     match answer.status {
         400 | 403 => answer.cause().is_some_and(|cause| {
@@ -100,7 +98,7 @@ pub(crate) fn must_ask_again(answer: &Answer, index: &str) -> bool {
     }
 }
 
-/// None also if the user may not read. Any failure may pass.
+/// Also returns `None` without read permission. All errors are retriable.
 async fn taken_id(
     settings: &Settings,
     servers: &Servers,

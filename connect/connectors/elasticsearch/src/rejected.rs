@@ -4,7 +4,7 @@ use bytes::Bytes;
 use connect_api::{ConnectRecord, RawRecord, SinkRecord, TopicPartition};
 use protocol::Str;
 
-/// What a dead letter needs of a record.
+/// The parts of a record needed for a dead letter.
 #[derive(Debug)]
 pub(crate) struct Origin {
     pub(crate) partition: TopicPartition,
@@ -30,7 +30,7 @@ impl Origin {
         headers.chain([&self.raw.key, &self.raw.value]).flatten().map(|bytes| bytes.len()).sum()
     }
 
-    /// One that does not keep the memory of a whole fetch alive.
+    /// Returns a copy that does not retain the fetch buffer.
     pub(crate) fn copy(&self) -> Origin {
         let copy = |bytes: &Option<Bytes>| bytes.as_deref().map(Bytes::copy_from_slice);
         let RawRecord { key, value, headers } = &self.raw;
@@ -64,13 +64,13 @@ impl Origin {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// No write can be made of it.
+    /// It cannot be converted to a write.
     Invalid,
-    /// No server takes the document.
+    /// The server rejects the document.
     Malformed,
-    /// Its document's version is higher than its offset, and it did not come again.
+    /// The document's version exceeds the offset, and the record is not a redelivery.
     LowerOffset,
-    /// The same, but it may have come again.
+    /// Like `LowerOffset`, but possibly a redelivery.
     Unchecked,
     /// Its document's version is not lower than that of its header.
     LowerHeader,
@@ -99,9 +99,9 @@ pub(crate) enum Reaction {
 pub(crate) struct Reactions {
     pub(crate) invalid: Reaction,
     pub(crate) malformed: Reaction,
-    /// To a conflict that cannot come from a record that comes again.
+    /// Reaction to a conflict that a redelivery cannot explain.
     pub(crate) sure_conflict: Reaction,
     pub(crate) other_conflict: Reaction,
-    /// Whether the task goes on after a report to the error handler.
+    /// Whether the task continues after reporting an error.
     pub(crate) worker_tolerates: bool,
 }

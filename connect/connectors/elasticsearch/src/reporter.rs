@@ -1,4 +1,4 @@
-//! Gives records that are not written to the worker's error handler, and to the log.
+//! Reports unwritten records to the worker's error handler and the log.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -8,7 +8,7 @@ use connect_api::{ConnectError, DataError, ErrantRecordReporter, SinkTaskContext
 use crate::keys::{IGNORE_KEY, VERSIONS};
 use crate::rejected::{Kind, Reaction, Reactions, Rejected};
 
-/// Conflicts may come by the million: so many are logged in such a time.
+/// Rate limit for conflict warnings.
 const MAX_WARNINGS: u32 = 100;
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -28,8 +28,7 @@ impl Reporter {
         Reporter { reactions, connector, errant, conflicts: 0, warnings: (Instant::now(), 0) }
     }
 
-    /// Empties the list, unless it fails or is dropped: then the records go on holding their
-    /// offsets back.
+    /// Drains the list. On failure or cancellation, the records keep blocking their offsets.
     pub(crate) async fn report_all(
         &mut self,
         rejected: &mut Vec<Rejected>,
@@ -49,7 +48,7 @@ impl Reporter {
             Kind::Invalid => (self.reactions.invalid, false),
             Kind::Malformed => (self.reactions.malformed, false),
             Kind::LowerOffset => (self.reactions.sure_conflict, true),
-            // Whether it is right to stop is not known.
+            // The conflict may be harmless.
             Kind::Unchecked if self.reactions.other_conflict == Reaction::Fail => {
                 (Reaction::Warn, true)
             }
@@ -73,7 +72,6 @@ impl Reporter {
         Ok(())
     }
 
-    /// Counts a conflict.
     fn may_warn(&mut self) -> bool {
         if self.warnings.0.elapsed() >= WARNING_INTERVAL {
             self.warnings = (Instant::now(), 0);
@@ -84,7 +82,7 @@ impl Reporter {
     }
 }
 
-/// With what a person can do.
+/// Adds the remedy to the cause.
 fn explained(kind: Kind, why: &str) -> String {
     match kind {
         Kind::Invalid | Kind::Malformed | Kind::LowerHeader => why.to_owned(),

@@ -1,5 +1,4 @@
-//! A task that runs: it takes records while it has room, and lets offsets be committed up to the
-//! first record that is not written.
+//! A running task. It buffers records, and commits offsets up to the first unwritten one.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -17,8 +16,8 @@ use crate::rejected::{Kind, Origin, Reaction};
 use crate::reporter::Reporter;
 use crate::settings::Settings;
 
-/// Longest wait for room within one `put`: between two of them the worker can stop the task, and
-/// attends to its group. Failures that last this long show in the task's status.
+/// Maximum wait for capacity in one `put`, so that the worker can stop the task and poll its group.
+/// Failures that last this long appear in the task's status.
 const MAX_WAIT: Duration = Duration::from_secs(3);
 
 pub(crate) struct Running {
@@ -44,7 +43,7 @@ impl Running {
         Ok(Running { settings, servers, indexes, new_partitions, bulk, reporter })
     }
 
-    /// Sends and takes answers until `is_enough` says so or the time is over; says which.
+    /// Processes requests until `is_enough` holds. Returns `false` on timeout.
     async fn work(
         &mut self,
         time: Duration,
@@ -65,7 +64,7 @@ impl Running {
         }
     }
 
-    /// It takes all records or none.
+    /// Accepts all records or none.
     pub(crate) async fn put(&mut self, records: &[SinkRecord]) -> Result<(), ConnectError> {
         let is_ready =
             |bulk: &Bulk| bulk.has_capacity(records.len()) && bulk.trouble(MAX_WAIT).is_none();

@@ -1,4 +1,4 @@
-//! The worker's calls of a task.
+//! The sink task interface.
 
 use std::future::ready;
 use std::time::Instant;

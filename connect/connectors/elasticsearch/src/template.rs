@@ -13,7 +13,7 @@ const PRIORITY: u32 = 200;
 /// In the metadata of the templates that the connector may change.
 const CREATOR: &str = "vltava";
 
-/// A server may show further fields, and refuses to be given them.
+/// Servers can return other fields, but reject them as input.
 const WRITABLE: [&str; 10] = [
     "index_patterns",
     "template",
@@ -27,10 +27,9 @@ const WRITABLE: [&str; 10] = [
     "deprecated",
 ];
 
-/// Creates the template, or adds the stream to one that the connector has created. A person's
-/// template stays as it is.
+/// Creates the template, or extends one that the connector created. Others are left unchanged.
 ///
-/// Of two tasks that do this at once, one may fail to create its stream, and tries again.
+/// If two tasks race, one can fail to create its stream and retries.
 pub(crate) async fn prepare(
     servers: &Servers,
     template: &Template,
@@ -55,7 +54,7 @@ fn new(template: &Template, stream: &str) -> Json {
     json!({ "index_patterns": [stream], "priority": PRIORITY, "data_stream": data_stream, "_meta": { "created_by": CREATOR } })
 }
 
-/// None if the template of this answer is to stay as it is.
+/// Returns `None` if the template must not change.
 fn extended(answer: &[u8], stream: &str) -> Option<Json> {
     let mut answer: Json = serde_json::from_slice(answer).ok()?;
     let mut template = answer.pointer_mut("/index_templates/0/index_template")?.take();

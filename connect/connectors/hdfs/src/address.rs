@@ -1,12 +1,12 @@
-//! [`Address`]: a server's URL as people write it.
+//! [`Address`]: a configured server URL.
 
 /// `hdfs://name:8020/base` or `thrift://name:9083`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Address {
-    /// As it was written, as the names of name services differ by case. Empty in `hdfs:///base`.
+    /// Case is preserved, since name services are case-sensitive. Empty in `hdfs:///base`.
     pub(crate) host: String,
     pub(crate) port: Option<u16>,
-    /// Empty, or with a slash at its start. Hadoop takes it as it is: `%20` is no blank.
+    /// Empty or absolute. As in Hadoop, it is not percent-decoded.
     pub(crate) path: String,
 }
 
@@ -35,13 +35,12 @@ impl Address {
         Ok(Address { host: host.to_owned(), port, path: absolute(path)? })
     }
 
-    /// `name:8020`, or `name` if there is no port.
     pub(crate) fn server(&self) -> String {
         self.port.map_or_else(|| self.host.clone(), |port| format!("{}:{port}", self.host))
     }
 }
 
-/// A path with one slash before each part, if HDFS takes it.
+/// Validates an HDFS path and normalizes its slashes.
 pub(crate) fn absolute(path: &str) -> Result<String, String> {
     let parts = path.split('/').filter(|part| !part.is_empty());
     if parts.clone().any(|part| matches!(part, "." | "..") || part.contains(':')) {
@@ -57,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn urls_are_read_as_people_write_them() {
+    fn parses_common_url_forms() {
         let read =
             |url| Address::parse("hdfs", url).map(|at| format!("{}|{}", at.server(), at.path));
         assert_eq!(read(" HDFS://Lake//a b/%20/ ").unwrap(), "Lake|/a b/%20");
@@ -80,7 +79,7 @@ mod tests {
         #![proptest_config(crate::seeded())]
 
         #[test]
-        fn what_was_read_reads_the_same_again(rest in r"[a1:/.\[\]é@]{0,10}") {
+        fn parsing_is_idempotent(rest in r"[a1:/.\[\]é@]{0,10}") {
             if let Ok(address) = Address::parse("hdfs", &format!("hdfs://{rest}")) {
                 let again = Address::parse("hdfs", &format!("hdfs://{}{}", address.server(), address.path));
                 prop_assert_eq!(again, Ok(address));

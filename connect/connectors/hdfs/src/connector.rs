@@ -11,10 +11,10 @@ use crate::keys;
 use crate::settings::Settings;
 use crate::sink::HdfsSinkTask;
 
-/// For each server, in a check that a person waits for.
+/// Validation timeout per server.
 const CHECK_DEADLINE: Duration = Duration::from_secs(10);
 
-/// Writes records to files in HDFS, with as many tasks as it may have.
+/// Writes records to files in HDFS, using the maximum number of tasks.
 #[derive(Clone, Copy, Debug)]
 pub struct HdfsSinkConnector;
 
@@ -58,7 +58,7 @@ fn pairs(problems: Vec<ConfigProblem>) -> Vec<(String, String)> {
     problems.into_iter().map(|problem| (problem.key, problem.message)).collect()
 }
 
-/// On a thread of its own, as the caller's may belong to a runtime.
+/// Uses a dedicated thread, since the caller's may belong to a runtime.
 fn check_apart(settings: &Settings) -> Vec<ConfigProblem> {
     let run = || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
@@ -75,13 +75,13 @@ fn check_apart(settings: &Settings) -> Vec<ConfigProblem> {
     })
 }
 
-/// HDFS lets the user in, and the metastore has the database.
+/// Checks access to HDFS, and that the metastore has the database.
 async fn check(settings: &Settings) -> Vec<ConfigProblem> {
     let cluster = &settings.cluster;
     let mut files =
         cluster.conf_dir.iter().chain(cluster.kerberos.as_ref().map(|login| &login.keytab));
     let mut problems = Vec::new();
-    // Only a task knows the worker's folder for files.
+    // Only a task knows the worker's file directory.
     if files.all(|path| path.is_absolute()) {
         let hdfs = Hdfs::new(cluster.clone());
         let look = async {

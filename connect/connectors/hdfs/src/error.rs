@@ -1,18 +1,17 @@
-//! [`Failure`]: what went wrong, by what the task does about it.
+//! [`Failure`]: errors, classified by how the task handles them.
 
 use connect_api::ConnectError;
 use connect_file_formats::FileError;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Failure {
-    /// The same call may work later.
+    /// Retriable.
     #[error("{0}")]
     Passing(String),
-    /// What the task holds is of no use. It has to start again, and read from Kafka what is not in
-    /// committed files.
+    /// The task must discard its state and reread uncommitted records from Kafka.
     #[error("{0}; the task restarts after the committed files")]
     Restart(String),
-    /// A person has to act.
+    /// Requires user intervention.
     #[error("{0}")]
     Fatal(String),
 }

@@ -1,4 +1,4 @@
-//! Each parser, given any bytes. The test here and the target in `fuzz` call the same function.
+//! The entry point shared by the parsers' property test and fuzz target.
 
 use crate::address::Address;
 use crate::protocol::{Answer, Folders, Steps as _, Takeover};

@@ -1,16 +1,16 @@
 //! The HDFS sink connector, with tables in Hive's metastore.
 //!
-//! It takes the class names, configuration keys and file names of Confluent's connector, and speaks
-//! Hadoop's own protocols. The crate must not know the worker, REST or Kafka's protocol.
+//! It uses the class names, keys and file names of Confluent's connector, and Hadoop's native
+//! protocols. This crate must not depend on the worker, REST or Kafka's protocol.
 //!
-//! * `protocol`: which renames make files appear exactly once. It does no I/O.
+//! * `protocol`: the renames that publish files exactly once, without I/O.
 //! * `sink`: the task. It fills files, uploads them, and runs the protocol.
 //! * `hadoop`: the calls to HDFS; nothing else knows the client library.
 //! * `hive`: tables and partitions in the metastore.
 //! * `connector`, `keys`, `settings`, `address`, `topic_folders`: the configuration.
 //!
 //! # Invariants
-//! * No file in a topic's folder is replaced or removed, except below `.commits` and `.columns`.
+//! * No file of a topic is replaced or removed, except under `.commits` and `.columns`.
 //! * An offset is committed only when the files of all records before it have their final names.
 //! * Files are committed only after the worker has written the dead letters of the records between
 //!   theirs.

@@ -17,7 +17,7 @@ use crate::topic_folders::TopicFolders;
 #[derive(Debug)]
 pub(crate) struct Settings {
     pub(crate) cluster: Cluster,
-    /// The one of the two that the configuration has.
+    /// The URL key that the configuration uses.
     pub(crate) url_key: &'static str,
     pub(crate) format: FileFormat,
     pub(crate) layout: Layout,
@@ -26,7 +26,7 @@ pub(crate) struct Settings {
 }
 
 impl Settings {
-    /// `file` says where a file is that the configuration names.
+    /// `file` resolves configured paths.
     pub(crate) fn new(
         config: &Config,
         file: impl Fn(&str) -> PathBuf,
@@ -58,7 +58,7 @@ impl Settings {
         self.folders.logs(topic).map_err(Failure::Fatal)
     }
 
-    /// Refuses values that would make a file that differs in kind from the others.
+    /// Rejects values that would produce a different kind of file.
     pub(crate) fn check_value(&self, value: &SchemaAndValue) -> Result<(), DataError> {
         match value.value {
             Value::Struct(_) => Ok(()),

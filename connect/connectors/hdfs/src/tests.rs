@@ -52,7 +52,7 @@ fn keys_that_only_concern_java_are_accepted() {
 }
 
 #[test]
-fn a_topics_folder_may_have_parts_of_its_name() {
+fn directory_can_contain_parts_of_the_topic_name() {
     assert_eq!(settings("").topic_folder("a.b").unwrap(), "/topics/a.b");
     let grouped = settings(
         r"store.url=hdfs://ns/base/;topics.dir=/${2}/${topic}/;topic.capture.groups.regex=(\w+)\.(\w+)",

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use protocol::Str;
 
-/// The type of a column. What has no type of its own here is read as text.
+/// A column type. Unlisted types are read as text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SqlType {
     Boolean,
@@ -33,8 +33,7 @@ pub(crate) struct Column {
     pub(crate) numbered: bool,
 }
 
-/// The place of the column with this name, or else of the only one that differs from it in letter
-/// case alone.
+/// Returns the index of an exact match, or of a unique case-insensitive match.
 pub(crate) fn find_column(columns: &[Column], name: &str) -> Option<usize> {
     columns.iter().position(|column| column.name == name).or_else(|| {
         let mut alike =
@@ -43,7 +42,7 @@ pub(crate) fn find_column(columns: &[Column], name: &str) -> Option<usize> {
     })
 }
 
-/// A value that a query gave, or the parameter of a statement.
+/// A query result or statement parameter.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Cell {
     Null,
@@ -85,7 +84,7 @@ impl Cell {
         }
     }
 
-    /// About how many bytes it takes.
+    /// Returns the approximate size in bytes.
     pub(crate) fn size(&self) -> usize {
         size_of::<Cell>()
             + match self {

@@ -10,10 +10,10 @@ use crate::keys::{ATTEMPTS, BACKOFF, DIALECT, PASSWORD, QUOTE, TIMEZONE, URL, US
 use crate::time::Zone;
 use crate::url::{Product, Secret, Url};
 
-/// Longest wait for a server to let a session in.
+/// Timeout for connecting and authenticating.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Longest time for what a connector, not a task, asks of the database.
+/// Timeout for the connector's queries, as opposed to its tasks'.
 const LOOK_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Debug)]
@@ -21,7 +21,7 @@ pub(crate) struct Database {
     pub(crate) url: Url,
     pub(crate) dialect: &'static dyn Dialect,
     pub(crate) zone: Zone,
-    /// Whether names mean what they would mean without quotes.
+    /// Whether names are interpreted as unquoted identifiers.
     pub(crate) unquoted: bool,
     pub(crate) attempts: usize,
     pub(crate) backoff: Duration,
@@ -69,7 +69,7 @@ impl Database {
         })
     }
 
-    /// Connects, asks, and disconnects. It blocks, and any thread may call it.
+    /// Runs a query on a temporary connection. Blocks, and can be called from any thread.
     pub(crate) fn look<T: Send>(
         &self,
         ask: impl AsyncFnOnce(&mut dyn Session) -> Result<T, Failure> + Send,

@@ -1,24 +1,23 @@
-//! What can go wrong with a database, grouped by what the connectors do about it.
+//! Database errors, classified by how the connectors handle them.
 
-/// A failure with its message for people, which has no password in it.
+/// An error with a user-facing message that contains no password.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Failure {
-    /// The table is not there.
     #[error("{0}")]
     NoTable(String),
     /// One row is at fault: a value does not fit its column, or breaks a constraint.
     #[error("{0}")]
     Row(String),
-    /// The configuration does not fit the database, so that trying again is of no use.
+    /// The configuration does not match the database. Not retriable.
     #[error("{0}")]
     Config(String),
-    /// Anything else, such as a lost connection, a deadlock or a missing privilege: it may pass.
+    /// Any other error, such as a lost connection, deadlock or missing privilege. Retriable.
     #[error("{0}")]
     Passing(String),
 }
 
 impl Failure {
-    /// The same failure, with what was tried before its message.
+    /// Prefixes the message with the attempted action.
     pub(crate) fn during(mut self, what: impl std::fmt::Display) -> Failure {
         *self.message() = format!("failed to {what}: {self}");
         self

@@ -1,7 +1,6 @@
 //! Defining and reading configuration keys, and the keys that both connectors have.
 //!
-//! The text of a key says where it departs from Confluent's: after `Differs:`, or beginning with
-//! `Missing:`.
+//! A description marks differences from Confluent's with `Differs:` or `Missing:`.
 
 use connect_api::config::{ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 pub(crate) use connect_databases::keys::{
@@ -20,7 +19,7 @@ pub(crate) const QUOTE: &str = "quote.sql.identifiers";
 /// Most rows in a batch.
 pub(crate) const MAX_BATCH_ROWS: i64 = 1_000_000;
 
-/// A key of Confluent's that is not built: any value is refused.
+/// Defines an unsupported key. Any value is rejected.
 pub(crate) fn missing(name: &str, instead: &str) -> ConfigKey {
     let refuse = |text: &str| match text {
         "" => Ok(()),

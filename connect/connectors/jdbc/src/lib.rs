@@ -1,14 +1,13 @@
 //! The JDBC source and sink connectors, for PostgreSQL, MySQL and MariaDB.
 //!
-//! They take the class names, configuration keys, `jdbc:` URLs and offsets of Confluent's
-//! connectors, and speak the databases' own protocols. The crate must not know the worker, REST or
-//! Kafka's protocol.
+//! They use the class names, keys, `jdbc:` URLs and offsets of Confluent's connectors, and native
+//! database protocols. This crate must not depend on the worker, REST or Kafka's protocol.
 //!
 //! * `source`: tables or a query become records.
 //! * `sink`: records become rows.
 //! * `dialect`: all that differs between databases; nothing else knows a driver.
-//! * `database`, `url`, `keys`: which database, and how to get in.
-//! * `cell`, `table`, `time`, `error`: what these exchange.
+//! * `database`, `url`, `keys`: addresses and credentials.
+//! * `cell`, `table`, `time`, `error`: shared types.
 //!
 //! Invariants:
 //! * An identifier reaches SQL only through `Dialect::quote`, and a value only as a parameter.

@@ -36,7 +36,7 @@ impl TableName {
         }
     }
 
-    /// What [`TableName::parse_list`] reads.
+    /// The inverse of [`TableName::parse_list`].
     pub(crate) fn write_list(tables: &[TableName]) -> String {
         let quote = |part: &str| format!("\"{}\"", part.replace('"', "\"\""));
         tables.iter().map(|table| table.joined(quote)).collect::<Vec<_>>().join(",")
@@ -46,7 +46,6 @@ impl TableName {
         &self.0
     }
 
-    /// The last part.
     pub(crate) fn name(&self) -> &str {
         self.0.last().map_or("", String::as_str)
     }

@@ -1,4 +1,4 @@
-//! What a person sees of the connectors without a database.
+//! Tests that need no database.
 
 use connect_api::config::Config;
 use connect_api::{Connector, ExactlyOnceSupport, SourceConnector};

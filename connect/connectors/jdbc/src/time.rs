@@ -1,4 +1,4 @@
-//! Between instants and what wall clocks show, both in microseconds since 1970.
+//! Conversion between instants and local times, both in microseconds since 1970.
 
 pub(crate) use connect_databases::time::{DAY_US, SECOND_US, civil, from_civil};
 use jiff::Timestamp;
@@ -32,7 +32,7 @@ impl Zone {
         instant_us + in_us(self.0.to_offset(instant))
     }
 
-    /// The earliest instant that the wall clock may mean: going on from it never passes a row.
+    /// Returns the earliest matching instant, so that resuming from it skips no row.
     fn instant(&self, wall_clock_us: i64) -> i64 {
         let offset = match self.offsets(wall_clock_us) {
             AmbiguousOffset::Unambiguous { offset } => offset,

@@ -1,4 +1,4 @@
-//! Which broker and destination a connector works with, and how it gets in.
+//! A connector's broker, destination and credentials.
 
 use std::time::Duration;
 

@@ -12,14 +12,13 @@ use crate::keys::FILES;
 use crate::url::Protocol;
 use crate::{amqp, stomp};
 
-/// For the whole check of a configuration.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl Broker {
-    /// Whether a broker answers and lets the user in. It does not subscribe, which would take
-    /// messages. It blocks.
+    /// Checks connectivity and credentials without subscribing, which would consume messages.
+    /// Blocks.
     pub(crate) fn check(mut self) -> Result<(), ConfigProblem> {
-        // Only a task knows the folder that relative paths begin in.
+        // Only a task knows the base directory of relative paths.
         let mut files = FILES.iter().filter_map(|key| self.tls.get(*key));
         if files.any(|path| !path.is_empty() && Path::new(path).is_relative()) {
             return Ok(());

@@ -1,22 +1,22 @@
-//! What can go wrong with a broker, grouped by what the connectors do about it.
+//! Broker errors, classified by how the connectors handle them.
 
 use std::time::Duration;
 
 use connect_api::{ConnectError, DataError};
 
-/// A failure with its text for people, which has no password in it.
+/// An error with a user-facing message that contains no password.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Failure {
-    /// One message is at fault, so that trying it again is of no use.
+    /// Caused by one message. Not retriable.
     #[error("{0}")]
     Message(String),
-    /// Anything else, such as a lost connection, a full queue or a refused login: it may pass.
+    /// Any other error, such as a lost connection, full queue or failed login. Retriable.
     #[error("{0}")]
     Passing(String),
 }
 
 impl Failure {
-    /// Makes a failure that may pass of an error, with what was tried before it.
+    /// Wraps an error as retriable, prefixed with the attempted action.
     pub(crate) fn to<E: std::fmt::Display>(what: &'static str) -> impl Fn(E) -> Failure {
         move |error| Failure::Passing(format!("failed to {what}: {error}"))
     }

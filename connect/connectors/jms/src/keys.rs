@@ -1,7 +1,6 @@
 //! Defining configuration keys, and the keys that source and sink have in common.
 //!
-//! The text of a key says where it departs from Confluent's: after `Differs:`, or beginning with
-//! `Missing:`.
+//! A description marks differences from Confluent's with `Differs:` or `Missing:`.
 
 use connect_api::config::ConfigType::{self, Password};
 pub(crate) use connect_api::config::Values;
@@ -65,7 +64,6 @@ pub(crate) fn optional(name: &str, doc: &str) -> ConfigKey {
     keys::optional(name, ConfigType::String, doc)
 }
 
-/// A switch that is off by default.
 pub(crate) fn flag(name: &str, doc: &str) -> ConfigKey {
     keys::flag(name, false, doc)
 }

@@ -1,14 +1,14 @@
 //! The source and sink connectors for JMS brokers.
 //!
-//! They take the class names and keys of Confluent's JMS and ActiveMQ connectors, and speak AMQP
-//! 1.0 or STOMP 1.2. The crate must not know the worker, REST or Kafka's protocol.
+//! They use the class names and keys of Confluent's JMS and ActiveMQ connectors, over AMQP 1.0 or
+//! STOMP 1.2. This crate must not depend on the worker, REST or Kafka's protocol.
 //!
 //! * `source`: messages become records. `sink`: records become messages.
 //! * `link`: a consumer and a producer of either protocol. `amqp` and `stomp` are all that differs
 //!   between the two.
-//! * `broker`, `url`, `keys`: which broker, and how to get in; `check` tries it.
+//! * `broker`, `url`, `keys`, `check`: addresses, credentials and their validation.
 //! * `socket`, `window`: the connection, and how much is read from it.
-//! * `message`, `json`, `error`: what these exchange.
+//! * `message`, `json`, `error`: shared types.
 //!
 //! Invariants:
 //! * A message is acknowledged only after Kafka has its record, and only on the connection that it

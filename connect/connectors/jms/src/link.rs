@@ -14,7 +14,6 @@ use crate::{amqp, stomp};
 /// How long a broker gets to confirm the end of a connection.
 pub(crate) const CLOSE_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// What a consumer asks the broker for.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Subscription {
     pub(crate) selector: Option<String>,
@@ -27,11 +26,9 @@ pub(crate) struct Subscription {
     pub(crate) max_pending: u32,
 }
 
-/// One connection that receives. When it is dropped, the broker delivers again what was not
-/// acknowledged.
+/// A receiving connection. Dropping it makes the broker redeliver unacknowledged messages.
 pub(crate) trait Consumer: Send {
-    /// Waits without a deadline; heart-beats show whether the broker is there. Nothing is lost if
-    /// the future is dropped.
+    /// Waits without a timeout; heartbeats detect a dead broker. Cancel safe.
     fn receive(&mut self) -> BoxFuture<'_, Result<Incoming, Failure>>;
 
     /// Acknowledges the oldest messages that are not acknowledged yet.
@@ -41,8 +38,7 @@ pub(crate) trait Consumer: Send {
     fn close(self: Box<Self>) -> BoxFuture<'static, ()>;
 }
 
-/// One connection that sends. It is of no use after a failure that may pass, or when one of its
-/// futures was dropped.
+/// A sending connection. It is unusable after a retriable error or a cancelled call.
 pub(crate) trait Producer: Send {
     /// Does not wait for the broker's answer.
     fn send(&mut self, message: Outgoing) -> BoxFuture<'_, Result<(), Failure>>;

@@ -63,7 +63,6 @@ pub(crate) enum Body {
     Object(Bytes),
 }
 
-/// A message that a broker has delivered.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Incoming {
     pub(crate) id: String,
@@ -100,7 +99,6 @@ pub(crate) enum Payload {
     Bytes(Bytes),
 }
 
-/// A message that a broker is to take.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Outgoing {
     /// Milliseconds since 1970.
@@ -115,7 +113,6 @@ pub(crate) struct Outgoing {
 }
 
 impl Outgoing {
-    /// About the bytes that it takes.
     pub(crate) fn size(&self) -> usize {
         let payload = match &self.payload {
             Payload::Text(text) => text.as_ref().map_or(0, String::len),

@@ -1,4 +1,4 @@
-//! Each parser, given any bytes. The test below and the target in `fuzz` call the same function.
+//! The entry point shared by the parsers' property test and fuzz target.
 
 use bytes::{Bytes, BytesMut};
 use tokio_util::codec::Decoder;

@@ -1,5 +1,4 @@
-//! The connection to a broker, below either protocol: with TLS, a limit on silence, and a way to
-//! end it at once.
+//! The socket under both protocols, with TLS, an idle timeout and forced shutdown.
 
 use std::io;
 use std::os::fd::AsFd;
@@ -44,7 +43,7 @@ pub(crate) struct Cut(std::net::TcpStream);
 
 impl Drop for Cut {
     fn drop(&mut self) {
-        // One that has ended already is as good.
+        // It may already be closed.
         self.0.shutdown(std::net::Shutdown::Both).ok();
     }
 }

@@ -1,4 +1,4 @@
-//! Configurations as people have them.
+//! Tests of typical configurations.
 
 use connect_api::Connector;
 use connect_api::config::Config;

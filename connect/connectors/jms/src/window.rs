@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 
 use crate::error::Failure;
 
-/// While unacknowledged messages take so many bytes, nothing more is read.
+/// Unacknowledged bytes at which reading pauses.
 pub(crate) const MAX_HELD_BYTES: usize = 16 << 20;
 /// The largest message that is read.
 pub(crate) const MAX_MESSAGE_BYTES: usize = 64 << 20;
@@ -19,7 +19,7 @@ pub(crate) fn too_large(what: &str, limit: usize) -> Failure {
     Failure::Message(format!("the next message has more than {limit} {what}"))
 }
 
-/// Whoever reads the socket counts each message as soon as it is whole, and before reading on.
+/// The reader must count each complete message before it reads more.
 #[derive(Debug, Default)]
 pub(crate) struct Window(Mutex<Held>);
 
@@ -29,7 +29,6 @@ struct Held {
     sizes: VecDeque<usize>,
     bytes: usize,
     is_removed: bool,
-    /// Who waits for room.
     reader: Option<Waker>,
 }
 

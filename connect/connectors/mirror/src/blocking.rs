@@ -1,4 +1,4 @@
-//! Work in a cluster, for the methods of a connector, which are not asynchronous.
+//! Runs cluster requests from a connector's synchronous methods.
 
 use std::time::Duration;
 
@@ -8,8 +8,7 @@ pub(crate) fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
     tokio::runtime::Builder::new_current_thread().enable_all().build()
 }
 
-/// Does some work on a thread of its own, because a connector may be called inside a runtime or
-/// outside one.
+/// Uses a dedicated thread, since the caller may or may not be inside a runtime.
 pub(crate) fn block_on(
     action: &str,
     limit: Duration,

@@ -1,4 +1,4 @@
-//! Where a cluster is, and how to log in.
+//! A cluster's address and credentials.
 
 use std::path::Path;
 use std::time::Duration;
@@ -12,8 +12,7 @@ use crate::error::During;
 use crate::keys::clients::{BOOTSTRAP, FILE_KEYS, JAAS, Prefixes};
 
 const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
-/// For how long a request is tried again. The caller then reports the failure, and tries again
-/// itself.
+/// Retry timeout of a request, after which the caller reports the failure and retries.
 const RETRY_TIMEOUT_MS: u32 = 10_000;
 const CHECK_TIMEOUT: Duration = Duration::from_secs(8);
 
@@ -26,7 +25,7 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// `need` says why the connector cannot do without it.
+    /// `need` explains why the cluster is required.
     pub(crate) fn new(
         config: &Config,
         prefixes: Prefixes,
@@ -67,8 +66,7 @@ impl Cluster {
         FILE_KEYS.iter().any(|known| known.strip_prefix(self.prefix) == Some(key))
     }
 
-    /// Whether it answers and lets the connector in. Not with relative paths: only a running
-    /// connector knows the worker's folder.
+    /// Checks connectivity and credentials, unless paths are relative to the worker's directory.
     pub(crate) fn check(&self) -> Result<(), ConfigProblem> {
         let mut files = self.security.iter().filter(|(key, _)| self.is_file_key(key));
         if files.any(|(_, path)| Path::new(path.trim()).is_relative()) {

@@ -5,7 +5,7 @@ use std::fmt::Display;
 use client::{ClientError, ConsumeError, ProduceError};
 use connect_api::ConnectError;
 
-/// Each may pass: a cluster comes back, and a missing right is granted.
+/// A retriable error.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Failure {
     #[error("cannot {action}: {error}")]

@@ -1,4 +1,4 @@
-//! Which topics, groups or configs are meant.
+//! Filters for topics, groups and configs.
 
 use connect_api::config::{ConfigProblem, Parsed};
 use connect_transforms::java::Regex;

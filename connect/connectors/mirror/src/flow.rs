@@ -49,7 +49,7 @@ impl Flow {
         self.is_identity && !self.keeps_name(topic)
     }
 
-    /// What a topic of the source is called on the target.
+    /// Returns the target name of a source topic.
     pub(crate) fn copy_name(&self, topic: &str) -> String {
         if self.keeps_name(topic) {
             return topic.to_owned();
@@ -65,8 +65,7 @@ impl Flow {
         copy.strip_prefix(&self.source_alias)?.strip_prefix(&self.separator)
     }
 
-    /// Whether the name says that the topic's records have come from the target, over however many
-    /// clusters.
+    /// Returns whether the name shows that the topic originated on the target, over any hops.
     pub(crate) fn is_from_target(&self, topic: &str) -> bool {
         let prefix = format!("{}{}", self.target_alias, self.separator);
         let is_inside =

@@ -1,5 +1,4 @@
-//! `MirrorHeartbeatConnector`: writes a record to the topic `heartbeats` of the worker's cluster,
-//! again and again.
+//! `MirrorHeartbeatConnector`: periodically writes to `heartbeats` in the worker's cluster.
 
 use std::time::Duration;
 

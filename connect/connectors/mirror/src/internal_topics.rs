@@ -8,7 +8,6 @@ use protocol::ErrorCode;
 use crate::blocking::block_on;
 use crate::error::{During, Failure};
 
-/// Creates one of MirrorMaker's own topics, unless it exists.
 pub(crate) async fn create_internal(
     client: &Client,
     name: &str,

@@ -1,7 +1,7 @@
 //! Connectors that copy topics and the offsets of groups from another cluster to the worker's.
 //!
-//! They take the class names, keys, source offsets and record formats of Kafka's MirrorMaker 2, and
-//! the keys of Confluent's Replicator. The crate must not know the worker or REST.
+//! They use the class names, keys, offsets and record formats of MirrorMaker 2, and the keys of
+//! Confluent's Replicator. This crate must not depend on the worker or REST.
 //!
 //! * `source`: topics with their records, configs and ACLs.
 //! * `offsets`: where the copy of each record is. `checkpoint`: the offsets of groups, translated
@@ -44,7 +44,6 @@ use heartbeat::HeartbeatConnector;
 pub use offsets::fuzzing::offset_syncs;
 use source::{CopyConnector, Dialect};
 
-/// Longest wait of a poll.
 const POLL_WAIT: Duration = Duration::from_millis(100);
 
 /// Longest wait after a failure before the next try.
@@ -68,7 +67,6 @@ pub fn plugins() -> Vec<Plugin> {
     ]
 }
 
-/// Milliseconds since 1970.
 fn now_ms() -> i64 {
     let since = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
     i64::try_from(since.as_millis()).unwrap_or(i64::MAX)

@@ -18,7 +18,7 @@ fn connector(name: &str) -> Box<dyn SourceConnector> {
 }
 
 #[test]
-fn what_would_change_the_result_is_refused_by_its_key() {
+fn rejects_unsupported_keys_by_name() {
     for (name, line, words) in [
         (
             "MirrorSource",

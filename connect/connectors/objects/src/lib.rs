@@ -1,15 +1,15 @@
 //! The connectors for S3 and compatible stores, Google Cloud Storage and Azure Blob Storage.
 //!
-//! They take the class names and configuration keys of Confluent's connectors. The crate must not
-//! know the worker, REST or Kafka's protocol.
+//! They use the class names and keys of Confluent's connectors. This crate must not depend on the
+//! worker, REST or Kafka's protocol.
 //!
 //! * `sink`: records become files.
 //! * `source`: files become records.
-//! * `store`: which bucket, and how to get in.
+//! * `store`: buckets and credentials.
 //!
 //! Invariants:
 //! * No offset is committed before its record is in a file under its final name.
-//! * A file that is there is never changed.
+//! * An existing file is never changed.
 //! * A task begins behind the committed offset only if the ledger is of the same topic, and has
 //!   claimed all records up to there.
 //! * Credentials are looked for only where the configuration says, and no error shows one.

@@ -35,7 +35,6 @@ impl Header {
     }
 }
 
-/// Reads the header's map.
 fn schema_and_codec<'a>(rest: &mut &'a [u8]) -> Option<(&'a [u8], &'a [u8])> {
     let (mut schema, mut codec) = (&[][..], Codec::Null.name().as_bytes());
     loop {

@@ -97,7 +97,6 @@ fn parquet_codecs() -> [(&'static str, (Compression, &'static str)); 6] {
     ]
 }
 
-/// The values of the keys, and the problems found so far.
 struct Values {
     parsed: Parsed,
     problems: Vec<ConfigProblem>,

@@ -1,6 +1,5 @@
 //! The value of `format.bytearray.separator`.
 
-/// The longest separator, in bytes.
 const MAX_BYTES: usize = 256;
 
 /// Resolves Java escapes. Trims whitespace unless the value consists only of whitespace.

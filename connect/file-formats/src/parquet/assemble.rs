@@ -31,7 +31,6 @@ pub(super) enum Shape {
     Map(Box<(Node, Node)>),
 }
 
-/// Reads the next row of the columns.
 pub(super) fn row(root: &Node, cursors: &mut [Cursor]) -> Result<Value, FileError> {
     if !cursors.iter().all(|cursor| cursor.peek().is_some_and(|next| next.repetition == 0)) {
         return Err(disagree());

@@ -51,7 +51,7 @@ impl Column {
         Column { highest, definitions: Vec::new(), repetitions: Vec::new(), values, rows: 0 }
     }
 
-    /// Appends an entry with a value. Like the next two it returns the entry's size.
+    /// Appends an entry with a value. All `push` methods return the entry's size.
     pub(super) fn push(&mut self, value: &Value, at: Levels) -> Result<usize, DataError> {
         fn put<T>(values: &mut Vec<T>, value: T) -> usize {
             values.push(value);
@@ -106,7 +106,6 @@ impl Column {
         1
     }
 
-    /// Removes the entries of the rows after the first `rows`.
     pub(super) fn truncate(&mut self, rows: usize) {
         while self.rows > rows {
             self.rows -= usize::from(self.repetitions.pop().is_none_or(|level| level == 0));

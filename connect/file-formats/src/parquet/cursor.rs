@@ -117,7 +117,6 @@ impl Cursor {
         Ok(found == rows)
     }
 
-    /// The levels of the batch's next entry.
     pub(super) fn peek(&self) -> Option<Levels> {
         let level = |levels: &[i16]| levels.get(self.next_entry).copied().unwrap_or(0);
         (self.next_entry < self.entries).then(|| Levels {

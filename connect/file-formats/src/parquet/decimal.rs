@@ -23,7 +23,6 @@ pub fn decimal_precision(schema: &Schema) -> u32 {
     }
 }
 
-/// The decimals of one column.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Decimal {
     pub(super) precision: u32,

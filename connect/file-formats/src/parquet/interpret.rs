@@ -23,7 +23,6 @@ pub(super) fn interpret(message: &Column, hint: Option<&Schema>) -> Result<Node,
 }
 
 struct Interpreter {
-    /// Number of columns so far.
     columns: usize,
 }
 

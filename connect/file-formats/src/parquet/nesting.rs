@@ -13,7 +13,6 @@ use crate::FileError;
 /// A list or map of Connect is two levels in Parquet.
 const MAX_LEVELS: usize = 2 * MAX_DEPTH + 1;
 
-/// Maximum nesting depth of Thrift structs and lists in a footer.
 const MAX_THRIFT_DEPTH: usize = 16;
 
 const I32: u8 = 5;

@@ -52,7 +52,6 @@ pub(super) fn refused(why: impl std::fmt::Display) -> DataError {
 
 struct Planner {
     replace_null: bool,
-    /// Number of columns so far.
     columns: usize,
 }
 

@@ -78,7 +78,6 @@ impl RowGroup {
         Ok(RowGroup { cursors, spent, batch_rows, left, decoded: 0 })
     }
 
-    /// The next row, or none after the last.
     pub(super) fn read(&mut self, root: &Node) -> Result<Option<Value>, FileError> {
         if self.decoded == 0 {
             if self.cursors.iter().any(|cursor| cursor.peek().is_some()) {

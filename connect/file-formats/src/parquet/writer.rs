@@ -17,7 +17,6 @@ use super::{MAGIC, SCHEMA_KEY, chunk};
 use crate::FileError;
 use crate::writer::{Encoding, check_schema};
 
-/// A row group ends when its values have this size.
 const ROW_GROUP_BYTES: usize = 8 << 20;
 
 /// Memory used by a chunk's metadata, including an estimate for statistics.

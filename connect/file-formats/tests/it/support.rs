@@ -79,7 +79,6 @@ fn shortest(value: Value) -> Value {
     }
 }
 
-/// A file whose block ends after each `per_block` values.
 pub(crate) fn write(format: &FileFormat, values: &[SchemaAndValue], per_block: usize) -> Bytes {
     let (mut writer, mut file) = (format.writer(values[0].schema.as_ref()).unwrap(), Vec::new());
     for block in values.chunks(per_block) {

@@ -5,7 +5,6 @@ use connect_api::{ConnectRecord, RawRecord, SchemaAndValue, SinkRecord, TopicPar
 
 use crate::{Layout, escape, unescape};
 
-/// A record without a schema whose value has the field `f`.
 pub(super) fn record(field: Value) -> SinkRecord {
     let value =
         SchemaAndValue { schema: None, value: Value::Map(vec![(Value::string("f"), field)]) };

@@ -51,7 +51,6 @@ pub(super) fn parameters(schema: &Schema) -> Json {
     all.into_iter().map(|(name, value)| (name.as_str(), value.as_str())).collect()
 }
 
-/// The size of bytes that are written as a fixed.
 pub(super) fn fixed_size(schema: &Schema) -> Result<Option<usize>, FormatError> {
     if schema.type_() != Type::Bytes || schema.name().is_none() {
         return Ok(None);

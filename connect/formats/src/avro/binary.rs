@@ -8,7 +8,6 @@ use crate::format::FormatError;
 use crate::limits::Allowance;
 use crate::varint;
 
-/// Maximum number of items to preallocate.
 const MAX_RESERVED_ITEMS: usize = 1024;
 
 /// Appends a `long`.
@@ -50,7 +49,6 @@ pub(super) fn put_items<T>(
     Ok(())
 }
 
-/// A payload that is being read.
 pub(super) struct Input<'a> {
     whole: &'a Bytes,
     rest: &'a [u8],
@@ -66,7 +64,6 @@ impl<'a> Input<'a> {
         take_long(&mut self.rest)
     }
 
-    /// Returns the number of bytes read.
     pub(super) fn position(&self) -> usize {
         self.whole.len() - self.rest.len()
     }
@@ -118,7 +115,6 @@ impl<'a> Input<'a> {
         })
     }
 
-    /// The items of an array or a map.
     pub(super) fn items<T>(
         &mut self,
         mut item: impl FnMut(&mut Self) -> Result<T, FormatError>,

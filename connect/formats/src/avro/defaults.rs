@@ -56,7 +56,6 @@ fn value_to_json(avro: &Avro, schema: &Schema, value: &Value) -> Option<Json> {
     })
 }
 
-/// A default in the binary encoding.
 pub(super) fn to_bytes(
     types: &Types,
     id: Id,

@@ -44,10 +44,8 @@ pub(super) enum Step {
     Refused(FormatError),
 }
 
-/// Where the value of a record's field comes from.
 #[derive(Debug)]
 pub(super) enum Source {
-    /// The struct's field of this index.
     Field(usize, Writing),
     Default(Vec<u8>),
 }

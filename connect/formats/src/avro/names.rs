@@ -21,7 +21,6 @@ pub(super) const FIELD_DOC: &str = "io.confluent.connect.avro.field.doc.";
 pub(super) const FIELD_DEFAULT: &str = "io.confluent.connect.avro.field.default";
 pub(super) const FIXED_SIZE: &str = "connect.fixed.size";
 
-/// The precision of a decimal that states none.
 pub(super) const DEFAULT_PRECISION: i32 = 64;
 
 /// Connect's logical types, their physical types, and Avro's names for them.
@@ -32,7 +31,6 @@ pub(super) const LOGICAL_TYPES: [(&str, Type, &str); 4] = [
     (logical::TIMESTAMP, Type::Int64, "timestamp-millis"),
 ];
 
-/// Avro's name for the logical type of a schema.
 pub(super) fn logical_type(schema: &Schema) -> Option<&'static str> {
     let own = (schema.name()?, schema.type_());
     LOGICAL_TYPES.iter().find(|(name, type_, _)| (*name, *type_) == own).map(|(.., avro)| *avro)

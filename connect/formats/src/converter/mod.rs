@@ -26,7 +26,6 @@ use crate::format::Format;
 use crate::registry::{RegistryClient, RegistryError};
 use crate::wire::{self, SchemaId};
 
-/// How long a registry rejection is cached.
 const REFUSAL_LIFETIME: Duration = Duration::from_secs(1);
 
 /// Registry data that a conversion needs.

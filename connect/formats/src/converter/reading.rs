@@ -11,7 +11,6 @@ use super::{Need, RegistryConverter, registry_failure};
 use crate::format::Decoder;
 use crate::wire::{self, SchemaId};
 
-/// The decoder for a schema, or the error from building it.
 pub(super) type Planned = Result<Arc<dyn Decoder>, DataError>;
 
 impl RegistryConverter {

@@ -14,7 +14,7 @@ use crate::model;
 #[derive(Clone, Copy, Default)]
 pub(super) struct Place {
     pub(super) optional: bool,
-    /// The schema lists several types, so its default does not apply to each.
+    /// The schema lists several types, so its default is not applied to the individual types.
     pub(super) no_default: bool,
     pub(super) version: Option<i32>,
 }

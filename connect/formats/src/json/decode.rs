@@ -17,7 +17,6 @@ pub(super) struct Reading {
     pub(super) schema: Schema,
     /// Null stays null although there is a default.
     pub(super) keeps_null: bool,
-    /// The scale of a decimal.
     scale: Option<i32>,
     pub(super) step: Step,
 }

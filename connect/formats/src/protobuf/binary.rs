@@ -9,7 +9,6 @@ use protox::prost_reflect::Kind;
 use crate::format::FormatError;
 use crate::{model, varint};
 
-/// A value as it is on the wire.
 #[derive(Clone, Debug)]
 pub(super) enum Raw {
     Number(WireType, u64),

@@ -5,7 +5,6 @@
 /// The days from 0000-03-01 to 1970-01-01.
 const EPOCH: i64 = 719_468;
 
-/// The day on which a year begins.
 fn march_first(year: i64) -> i64 {
     365 * year + year.div_euclid(4) - year.div_euclid(100) + year.div_euclid(400) - EPOCH
 }
@@ -15,7 +14,7 @@ fn days_before(month: i64) -> i64 {
     (153 * month + 2) / 5
 }
 
-/// `days` has 32 bits.
+/// `days` must fit in 32 bits.
 pub(super) fn date(days: i64) -> [i64; 3] {
     let guess = ((days + EPOCH) * 400).div_euclid(146_097) + 1;
     let year = guess - i64::from(march_first(guess) > days);

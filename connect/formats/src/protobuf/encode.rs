@@ -36,7 +36,7 @@ pub(super) struct Source {
     pub(super) field: Field,
 }
 
-/// The first number of each is the key: the field's number and wire type.
+/// The `u64` in each variant is the tag: field number and wire type.
 #[derive(Debug)]
 pub(super) enum Field {
     /// Zero is left out, because readers assume it.

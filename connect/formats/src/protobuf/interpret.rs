@@ -47,7 +47,7 @@ impl Interpreter<'_> {
         Ok((builder, Step::Struct(plan)))
     }
 
-    /// The `oneof`s of a message, and then `plain`.
+    /// Interprets the message's `oneof`s, followed by the `plain` fields.
     pub(super) fn fields(
         &mut self,
         message: &MessageDescriptor,

@@ -73,7 +73,6 @@ impl Logical {
         }
     }
 
-    /// Writes the fields of the message.
     pub(super) fn put(self, value: &Value, out: &mut Vec<u8>) -> Result<(), FormatError> {
         let numbers = match (self, value, model::as_integer(value)) {
             (Logical::Decimal(scale), Value::Bytes(unscaled), _) => {

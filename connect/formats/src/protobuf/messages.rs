@@ -18,7 +18,6 @@ use crate::format::{Decoder, FormatError};
 use crate::limits::{Allowance, check_depth};
 use crate::varint;
 
-/// Maximum number of cached plans per file.
 const MAX_PLANS: usize = 256;
 
 /// Returns the message named like the schema, or else the first, and its encoded indexes.
@@ -50,7 +49,6 @@ fn nested(message: &MessageDescriptor) -> impl Iterator<Item = MessageDescriptor
     message.child_messages().filter(|one| !one.is_map_entry())
 }
 
-/// The indexes with which a payload begins.
 pub(super) fn take_path(rest: &mut &[u8]) -> Result<Vec<usize>, FormatError> {
     let mut index = || {
         let index = varint::unzigzag(varint::take(rest)?);
@@ -61,7 +59,6 @@ pub(super) fn take_path(rest: &mut &[u8]) -> Result<Vec<usize>, FormatError> {
     (0..count).map(|_| index()).collect()
 }
 
-/// Returns the message at an index path.
 pub(super) fn at(file: &FileDescriptor, path: &[usize]) -> Result<MessageDescriptor, FormatError> {
     let top = file.messages().nth(path.first().copied().unwrap_or(0));
     let message = path.iter().skip(1).fold(top, |outer, at| nested(&outer?).nth(*at));

@@ -37,7 +37,7 @@ impl Protobuf {
     }
 }
 
-/// The pair, its key and its value, if a field is a map or a list that looks like one.
+/// Returns the entry type, key and value of a map field or a map-like list.
 pub(super) fn map_parts(
     field: &FieldDescriptor,
 ) -> Option<(MessageDescriptor, [FieldDescriptor; 2])> {

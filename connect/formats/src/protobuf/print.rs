@@ -9,7 +9,6 @@ use super::{names, scalars};
 use crate::format::FormatError;
 use crate::{identifier, model};
 
-/// A message body.
 #[derive(Default)]
 pub(super) struct Body {
     pub(super) fields: String,

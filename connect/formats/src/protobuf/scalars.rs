@@ -44,7 +44,6 @@ pub(super) fn connect_type(kind: &Kind) -> Option<(Type, Option<&'static str>)> 
     Some((*type_, (usual.1 != *name).then_some(*name)))
 }
 
-/// The scalar that a primitive schema is written as.
 pub(super) fn name(schema: &Schema) -> Option<&'static str> {
     let own = match schema.type_() {
         Type::Int8 | Type::Int16 => Type::Int32,

@@ -12,7 +12,6 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'
 /// A username and password, or a token. Redacted in `Debug` output.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Credentials {
-    /// The value of the header `Authorization`.
     pub(super) header: String,
 }
 

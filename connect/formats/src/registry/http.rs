@@ -46,7 +46,6 @@ impl Http {
         Ok(Http { client, timeout, upgraded })
     }
 
-    /// A GET, or a POST of `body`.
     pub(super) async fn send(
         &self,
         endpoint: &Endpoint,

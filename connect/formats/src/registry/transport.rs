@@ -11,7 +11,6 @@ use serde_json::Value as Json;
 use super::http::Http;
 use super::{Endpoint, RegistryError, TrustStore};
 
-/// Maximum length of a registry message quoted in an error.
 const MAX_MESSAGE_CHARS: usize = 2000;
 
 pub(super) const GUIDS: &str = "/schemas/guids/";

@@ -9,7 +9,6 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use rustls::{ClientConfig, RootCertStore};
 
-/// Maximum size of a trust store file.
 const MAX_FILE_BYTES: u64 = 4 << 20;
 
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";

@@ -70,7 +70,6 @@ impl Upgraded {
     }
 }
 
-/// Switches to TLS on the same host and port.
 pub(super) fn with_tls(url: &str) -> Option<Url> {
     let mut url = Url::parse(url).ok()?;
     let port = url.port_or_known_default();

@@ -7,10 +7,8 @@ use std::collections::{BTreeMap, BinaryHeap};
 use super::Change;
 use crate::Job;
 
-/// Jobs grouped by connector.
 type ByConnector<'a> = BTreeMap<&'a str, Vec<&'a Job>>;
 
-/// One worker's jobs.
 #[derive(Clone, Default)]
 struct Load<'a> {
     running: ByConnector<'a>,

@@ -58,7 +58,6 @@ pub struct Settings {
     pub is_static: bool,
 }
 
-/// The member's rebalance state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
     /// About to join, or JoinGroup or SyncGroup is in flight.
@@ -102,7 +101,6 @@ pub struct Member {
     configs: Configs,
     phase: Phase,
     generation: Option<Generation>,
-    /// Jobs assigned to this worker.
     owned: Work,
     /// Started, and not asked to stop.
     running: Work,

@@ -12,7 +12,6 @@ const LIST: &str = "the list of connectors and tasks";
 const NAME: &str = "a connector's name";
 const NUMBER: &str = "a task's number";
 
-/// Returns whether the job's name and task number fit the format.
 pub(crate) fn is_encodable(job: &Job) -> bool {
     job.connector().len() <= MAX_STRING_BYTES && number(job).is_ok()
 }

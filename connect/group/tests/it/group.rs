@@ -42,7 +42,6 @@ impl Group {
         round
     }
 
-    /// Each worker's number of tasks, or of connectors.
     pub(crate) fn counts(&self, tasks: bool) -> Vec<usize> {
         let count = |w: &Worker| w.owned.iter().filter(|job| job.is_task() == tasks).count();
         self.workers.iter().map(count).collect()

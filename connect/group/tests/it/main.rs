@@ -19,7 +19,6 @@ fn work(text: &str) -> Work {
     text.split_whitespace().map(job).collect()
 }
 
-/// Returns `count` connectors with `tasks` tasks each.
 fn connectors(count: u32, tasks: u32) -> Work {
     let connector = |index| Job::all_of(&format!("c{index}"), tasks).collect::<Vec<_>>();
     (0..count).flat_map(connector).collect()

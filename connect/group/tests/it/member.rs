@@ -50,7 +50,6 @@ pub(crate) fn stopped(member: &mut Member, jobs: &str) {
     work(jobs).iter().for_each(|job| member.stopped(job));
 }
 
-/// Returns the jobs that the member claims when joining.
 pub(crate) fn claims(member: &mut Member) -> Work {
     let state = WorkerState::decode(&member.protocols()[0].1).unwrap();
     state.assignment.unwrap_or_default().assigned

@@ -8,7 +8,6 @@ use crate::config::{Config, ConfigProblem, with_prefix};
 use crate::kafka::TopicSpec;
 use crate::worker::WorkerConfig;
 
-/// The prefixes of the three topics' keys.
 pub(crate) const CONFIG_STORAGE: &str = "config.storage.";
 pub(crate) const OFFSET_STORAGE: &str = "offset.storage.";
 pub(crate) const STATUS_STORAGE: &str = "status.storage.";

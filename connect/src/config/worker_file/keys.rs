@@ -13,7 +13,6 @@ pub(super) const BOOTSTRAP: &str = "bootstrap.servers";
 pub(super) const DEFAULT_BOOTSTRAP: &str = "localhost:9092";
 pub(super) const OFFSET_FILE: &str = "offset.storage.file.filename";
 
-/// Default replication factor.
 const DEFAULT_REPLICAS: i16 = 3;
 const DEFAULT_OFFSET_PARTITIONS: i16 = 25;
 const DEFAULT_STATUS_PARTITIONS: i16 = 5;

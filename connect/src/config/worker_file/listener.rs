@@ -94,7 +94,6 @@ fn admin_listeners(parsed: &Parsed) -> Result<Option<(String, String)>, ConfigPr
     Ok((!urls.is_empty()).then(|| (ADMIN_LISTENERS.to_owned(), urls.join(","))))
 }
 
-/// The host and port of each listener of a key.
 fn all<'a>(parsed: &'a Parsed, key: &str) -> Result<Vec<(&'a str, u16)>, ConfigProblem> {
     let listeners = parsed.list(key).iter().map(|listener| host_and_port(parsed, listener));
     listeners.collect::<Result<_, _>>().map_err(|why| ConfigProblem::invalid(key, why))

@@ -55,7 +55,6 @@ impl WorkerFile {
     }
 }
 
-/// The worker, and the values of all keys.
 fn read(
     file: &ConfigFile,
     plugins: Plugins,

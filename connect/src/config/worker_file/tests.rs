@@ -6,7 +6,6 @@ const GROUP: &str =
 /// A listener that gets no warning.
 const LOCAL: &str = "listeners=http://127.0.0.1:8083";
 
-/// Asserts that there is one warning, and that it has this text.
 fn assert_warns(worker: &WorkerFile, text: &str) {
     let warnings = &worker.warnings;
     assert!(matches!(&warnings[..], [one] if one.to_string().contains(text)), "{warnings:?}");

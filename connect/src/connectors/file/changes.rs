@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 /// Minimum poll interval.
 pub const SHORTEST_WAIT: Duration = Duration::from_millis(100);
 
-/// Maximum poll interval.
 const LONGEST_WAIT: Duration = Duration::from_secs(1);
 
 /// The poll interval is the idle time divided by this.

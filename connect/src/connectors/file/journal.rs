@@ -39,7 +39,6 @@ pub enum JournalError {
     Damaged { path: PathBuf, why: String },
 }
 
-/// The journal's content.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct State {
@@ -244,7 +243,7 @@ impl JournaledFile {
         self.save()
     }
 
-    /// Writes the journal, as a flush does when something has changed.
+    /// Writes the journal unconditionally.
     ///
     /// # Errors
     /// When it cannot be written.

@@ -33,7 +33,6 @@ pub use source::{FileStreamSourceConnector, FinishedFileSourceConnector};
 /// The key for the file path, relative to the worker's file directory.
 pub const FILE: &str = "file";
 
-/// The value of a key, if it has one, as a list.
 fn named(config: &crate::config::Config, key: &str) -> Vec<String> {
     let value = config.get(key).map(|value| value.trim()).filter(|value| !value.is_empty());
     value.map(str::to_owned).into_iter().collect()

@@ -29,7 +29,7 @@ const LINE_FORMAT: &str = "line.format";
 const FILE_WAIT: Duration = Duration::from_secs(if cfg!(test) { 1 } else { 60 });
 const FILE_RETRY_DELAY: Duration = Duration::from_millis(200);
 
-/// Writes one file with one task.
+/// A sink connector that writes one file with a single task.
 #[derive(Clone, Copy, Debug)]
 pub struct FileStreamSinkConnector;
 

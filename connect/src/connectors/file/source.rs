@@ -22,7 +22,6 @@ pub(super) const BATCH_SIZE: &str = "batch.size";
 pub(super) const ENCODING: &str = "encoding";
 pub(super) const FILENAME: &str = "filename";
 
-/// Maximum lines per batch.
 const MAX_BATCH_SIZE: i64 = 100_000;
 
 /// Tails one file with one task.

@@ -191,7 +191,7 @@ impl SourceTask for FileStreamSourceTask {
                 return Some(format!("waits for the file {path}, which does not exist"));
             }
             Some(Seen::End { unfinished }) if unfinished > 0 && !self.finished => {
-                // Without a number, which would change with every write.
+                // Omit the length, which would change with every write.
                 notes.push(format!("the last line of {file} waits for its line ending"));
             }
             _ => {}

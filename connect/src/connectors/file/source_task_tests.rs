@@ -48,7 +48,6 @@ async fn start_at(
     task
 }
 
-/// Polls until there are so many lines; a few polls must be enough.
 async fn poll_until(task: &mut Box<dyn SourceTask>, count: usize) -> Vec<String> {
     let mut lines = Vec::new();
     for _ in 0..20 {

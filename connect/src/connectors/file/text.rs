@@ -15,7 +15,6 @@ pub const DECISIVE_BYTES: usize = 4;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TextFormat {
     encoding: &'static Encoding,
-    /// Length of the byte order mark.
     mark: usize,
 }
 
@@ -124,7 +123,6 @@ impl TextFormat {
 mod tests {
     use super::*;
 
-    /// Returns a file's terminated lines.
     fn lines(bytes: &[u8], configured: &str) -> Vec<Option<String>> {
         let format = TextFormat::of(bytes, encoding(configured).unwrap());
         let (mut begin, mut lines) = (format.mark(), Vec::new());

@@ -1,4 +1,4 @@
-//! Sets of 10,000 ACLs, and the time of one decision among them.
+//! Authorization latency with sets of 10,000 ACLs.
 
 use std::hint::black_box;
 use std::net::Ipv4Addr;
@@ -11,10 +11,10 @@ use security::acl::ResourceType::{Group, Topic};
 use security::acl::{Acl, AclIndex, Authorizer};
 
 pub(super) const COUNT: usize = 10_000;
-/// The user who is no super user, and what the names of its topics begin with.
+/// The unprivileged user, and the prefix of its topics.
 pub(super) const USER: &str = "bench";
 pub(super) const TOPIC_PREFIX: &str = "secure-";
-/// How often each ACL is asked for.
+/// Lookups per ACL.
 const ROUNDS: usize = 100;
 
 /// How the ACLs of a set are spread.
@@ -36,7 +36,7 @@ impl Shape {
         }
     }
 
-    /// The ACL of this number, and a topic that it allows its user to write to.
+    /// Returns ACL `number` and a topic that it grants write access to.
     fn acl(self, number: usize) -> (Acl, String) {
         let allow = |user: &str, name: &str| Acl::allow(&Principal::user(user), Write, Topic, name);
         let team = format!("team-{number}.");
@@ -48,8 +48,8 @@ impl Shape {
         }
     }
 
-    /// Mean seconds of a decision. All ACLs are asked for in a random order, so that the
-    /// processor's caches do not hold just one.
+    /// Returns the mean seconds per decision. Lookups are shuffled to avoid unrealistic CPU cache
+    /// hits.
     pub(super) fn seconds_of_decision(self) -> Result<f64> {
         let mut questions: Vec<_> = (0..COUNT).map(|number| self.acl(number)).collect();
         let index: AclIndex = questions.iter().map(|(acl, _)| acl.clone()).collect();
@@ -66,7 +66,7 @@ impl Shape {
     }
 }
 
-/// Those that a broker gets: two that the rows need, and others of all shapes in turn.
+/// Returns the broker's ACLs: two for the workload, and filler of every shape.
 pub(super) fn of_broker() -> Vec<Acl> {
     let user = Principal::user(USER);
     let needed = [
@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_acl_of_a_set_repeats_another() {
+    fn acls_in_a_set_are_unique() {
         assert_eq!(of_broker().into_iter().collect::<AclIndex>().len(), COUNT);
         for shape in Shape::ALL {
             let index: AclIndex = (0..COUNT).map(|number| shape.acl(number).0).collect();

@@ -1,4 +1,4 @@
-//! What the part has measured, and its section.
+//! Security benchmark results and their report section.
 
 use std::fmt::Write;
 
@@ -23,7 +23,7 @@ pub(crate) struct Costs {
 }
 
 impl Costs {
-    /// For those of the rows that this part measures.
+    /// Keeps only the rows that this part measures.
     pub(crate) fn new(mut rows: Vec<Row>) -> Self {
         rows.retain(|row| TOPICS.contains(&row.topic));
         let rates = rows.iter().map(|_| Default::default()).collect();
@@ -42,7 +42,7 @@ impl Costs {
         Ok(())
     }
 
-    /// The section's text and its tables; nothing when the part was not measured.
+    /// Returns the section's text and tables, or `None` if the part was not measured.
     pub(crate) fn text_and_tables(&self) -> Option<(String, String)> {
         if self.connecting.is_empty() {
             return None;
@@ -94,7 +94,7 @@ fn times(a: &[f64], b: &[f64]) -> String {
     figure(&ratios(a, b), 1.0, 2, "×")
 }
 
-/// The cells with both subjects' steps from the rates above to these.
+/// Formats each subject's change from the previous setting.
 fn steps(above: &[Vec<f64>; SUBJECTS], rates: &[Vec<f64>; SUBJECTS]) -> String {
     format!("{} | {}", times(&above[0], &rates[0]), times(&above[1], &rates[1]))
 }

@@ -1,5 +1,4 @@
-//! What TLS, a login and ACLs cost, each beside the setting without it, on the listeners of one
-//! broker.
+//! Incremental cost of TLS, authentication and ACLs on one broker.
 
 mod acls;
 mod costs;
@@ -28,14 +27,13 @@ const SETTINGS: [&str; 4] = ["plain", "TLS", "TLS, SCRAM", "TLS, SCRAM, ACLs"];
 /// The topics of the rows that are measured.
 const TOPICS: [&str; 3] = ["kib-64k", "small", "single"];
 const SUPER_USER: &str = "admin";
-/// New connections are made for so long to warm up, and as long again to be counted.
+/// Duration of both the connection warm-up and the measurement.
 const CONNECTING: Duration = Duration::from_secs(3);
-/// Of each client in that time: closed connections keep their ports for a while.
+/// Limit per client, since closed connections hold their ports for a while.
 const MAX_CONNECTIONS: usize = 1_000;
 const TOPIC_AUTHORIZATION_FAILED: i16 = 29;
 
-/// An authorizer holds for all listeners, so the clients of the settings without ACLs are super
-/// users.
+/// The authorizer applies to all listeners, so settings without ACLs use super users.
 pub(crate) fn plan(listeners: &Listeners) -> Plan {
     listeners.plan(&[
         ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
@@ -74,8 +72,7 @@ pub(crate) fn measure(
     Ok(())
 }
 
-/// A row that is held to a rate has too few requests for a JVM to compile their path: it runs
-/// freely, with more of them.
+/// Removes the rate limit and adds requests so that the JVM compiles the hot path.
 fn warm_up(row: &Row) -> Row {
     match row.load {
         Load::Produce { settings, throughput: 1.. } => Row {
@@ -112,7 +109,7 @@ impl Stage<'_> {
         })
     }
 
-    /// The last setting says nothing unless the ACLs decide.
+    /// Verifies that the ACLs are enforced.
     fn check_refusal(&self, access: &Access) -> Result<()> {
         let (_, answer) = self.runtime.block_on(Crowd::new(access)?.connect(&["first"]))?;
         let code = answer.topics.first().map(|topic| topic.error_code);
@@ -120,7 +117,7 @@ impl Stage<'_> {
         Ok(())
     }
 
-    /// Each `pass` over the rows has topics of its own.
+    /// Each `pass` uses separate topics.
     fn run(&self, row: &Row, pass: &str, access: &Access) -> Result<Cost> {
         let topic = format!("{}{pass}-{}", acls::TOPIC_PREFIX, row.topic);
         if matches!(row.load, Load::Produce { .. }) {

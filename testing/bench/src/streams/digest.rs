@@ -1,5 +1,4 @@
-//! Whether two topics have the same results, whatever their order and that of the fields of JSON
-//! objects.
+//! Compares topic contents, ignoring record order and JSON field order.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
@@ -9,7 +8,7 @@ use serde_json::Value;
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Compare {
     All,
-    /// For updates, of which a cache may merge any.
+    /// For updates, which a cache may coalesce.
     LastOfKey,
 }
 
@@ -19,7 +18,7 @@ pub(super) struct Digest {
     sum: u64,
 }
 
-/// Takes the records of a topic, those of each key in their order.
+/// Digests a topic. Records of each key must be added in order.
 #[derive(Debug)]
 pub(super) struct Digester {
     compare: Compare,
@@ -68,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn order_is_no_difference_but_a_value_or_a_repetition_is() {
+    fn ignores_order_but_detects_changes_and_duplicates() {
         let all = |records: &[_]| digest(Compare::All, records);
         let one = all(&[("a", r#"{"x":1,"y":2}"#), ("b", "2")]);
         assert_eq!(one, all(&[("b", "2"), ("a", r#"{"y":2,"x":1}"#)]));
@@ -77,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn of_updates_only_the_last_counts() {
+    fn compares_only_last_update_of_each_key() {
         let last = |records: &[_]| digest(Compare::LastOfKey, records);
         let merged = last(&[("b", "1"), ("a", "2")]);
         assert_eq!(merged, last(&[("a", "1"), ("b", "1"), ("a", "2")]));

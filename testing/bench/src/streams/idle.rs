@@ -12,7 +12,7 @@ use super::topics::POLL;
 use super::worker::Status;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// How long the worker is left alone.
+/// Delay before measuring.
 const IDLE: Duration = Duration::from_secs(2);
 
 pub(super) fn measure(stage: &mut Stage<'_>, report: &mut Report) -> Result<()> {

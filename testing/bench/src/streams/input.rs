@@ -1,5 +1,4 @@
-//! Records that are the same in every run, but for when they begin. Each topic's timestamps never
-//! go back.
+//! Deterministic input, apart from its start time. Timestamps are monotonic per topic.
 
 use bytes::Bytes;
 use fastrand::Rng;
@@ -12,7 +11,7 @@ pub(super) const VOCABULARY: u32 = 50_000;
 pub(super) const USERS: u64 = 10_000;
 /// Records in a millisecond of event time.
 const PER_MS: u64 = 10;
-/// A payment comes so many orders after its own.
+/// Number of orders between an order and its payment.
 const PAYMENT_DELAY: u64 = 100;
 
 /// A set of topics.
@@ -47,7 +46,7 @@ impl Input {
         }
     }
 
-    /// Without an end.
+    /// Returns an infinite stream of events.
     pub(super) fn events(self, first_ms: i64) -> Box<dyn Iterator<Item = Event>> {
         let mut rng = Rng::with_seed(SEED);
         let simple = match self {
@@ -82,7 +81,7 @@ fn line(rng: &mut Rng, _: u64) -> Simple {
     ("lines", None, (0..WORDS_A_LINE).map(word).collect::<Vec<_>>().join(" "))
 }
 
-/// One record in ten is a new user, until there are all. Clicks are those of users from an earlier
+/// One record in ten is a new user until all exist. Clicks refer to users from an earlier
 /// millisecond.
 fn user_or_click(rng: &mut Rng, number: u64) -> Simple {
     let earlier = (number / PER_MS).min(USERS);
@@ -117,7 +116,7 @@ mod tests {
     use crate::streams::rows;
 
     #[test]
-    fn every_row_has_the_same_records_each_time_and_in_order() {
+    fn input_is_deterministic_and_ordered() {
         for row in &rows::ALL {
             let events = || row.input.events(0).take(500).collect::<Vec<_>>();
             let first = events();

@@ -1,4 +1,4 @@
-//! A run of an app, as each system is told of it.
+//! Configuration of one app run for each system.
 
 use std::path::PathBuf;
 
@@ -61,11 +61,11 @@ pub(super) struct Job {
     pub(super) guarantee: Guarantee,
     /// The application id.
     pub(super) id: String,
-    /// What the names of the input topics begin with.
+    /// Prefix of the input topic names.
     pub(super) input: String,
     pub(super) output: String,
     pub(super) bootstrap: String,
-    /// For its state and its log.
+    /// Directory for state and logs.
     pub(super) folder: PathBuf,
     /// Further lines of Kafka Streams' properties.
     pub(super) kafka_settings: &'static str,

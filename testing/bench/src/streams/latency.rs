@@ -1,5 +1,4 @@
-//! How long a bid takes from our producer through the broker, Nexmark's q1 and the broker again to
-//! our consumer.
+//! End-to-end latency of a bid through Nexmark's q1, from producer to consumer.
 
 use std::time::{Duration, Instant};
 
@@ -20,9 +19,9 @@ pub(super) const COUNTED: Duration = Duration::from_secs(5);
 /// How long after the last bid its result may come.
 const TIMEOUT: Duration = Duration::from_secs(30);
 const TICK: Duration = Duration::from_millis(1);
-/// So many are sent again and again.
+/// Number of distinct bids, sent in a cycle.
 const BIDS: usize = 10_000;
-/// As our worker's producer. Kafka Streams' default is 100 ms.
+/// Matches our worker's producer. Kafka Streams defaults to 100 ms.
 const KAFKA_SETTINGS: &str = "linger.ms=5\n";
 
 #[derive(Debug, Clone, Copy)]
@@ -33,7 +32,7 @@ pub(super) struct Latency {
     pub(super) p99_ms: f64,
 }
 
-/// Each system at half of its own rate, and ours at half of Kafka's too.
+/// Measures each system at half its maximum rate, and ours also at half of Kafka's.
 pub(super) fn measure(stage: &mut Stage<'_>, report: &mut Report) -> Result<()> {
     let systems = stage.options.among(&[System::Kafka, System::Rust]);
     let of_q1 = |system| (Q1.name, Guarantee::AtLeastOnce, system);
@@ -79,8 +78,8 @@ fn under_load(topics: &Topics, job: &Job, rate: f64) -> Result<Latency> {
     Ok(Latency { rate: records as f64 / took.as_secs_f64(), p50_ms, p99_ms })
 }
 
-/// A record's key is the microsecond at which it was due, rounded up to a tick. So it counts if the
-/// producer falls behind.
+/// Keys each record by its scheduled time in microseconds, rounded up to a tick, so producer lag
+/// counts as latency.
 async fn send(
     producer: &Producer,
     records: impl Iterator<Item = ProducerRecord>,
@@ -100,7 +99,7 @@ async fn send(
     Ok(began.elapsed())
 }
 
-/// Microseconds that the records behind the warm-up have taken.
+/// Returns the latencies after warm-up, in microseconds.
 async fn receive(consumer: &Consumer, records: usize, began: Instant) -> Result<Vec<u64>> {
     let (mut micros, mut received) = (Vec::with_capacity(records), 0);
     while received < records {

@@ -1,13 +1,12 @@
-//! Our Streams worker beside Kafka Streams: the same apps, on the same topics of one Vltava broker,
-//! one after the other.
+//! Compares our Streams worker with Kafka Streams on the same apps, topics and Vltava broker.
 //!
-//! | file | what it holds |
+//! | file | contents |
 //! |---|---|
 //! | `options`, `rows` | what is measured |
 //! | `input`, `nexmark` | seeded records |
 //! | `topics`, `digest` | filling, watching and reading topics; whether results agree |
 //! | `job`, `programs`, `worker` | a run of an app; the process that runs it (`bin/streams-worker`, `vltava streams`, `drivers/streams`) |
-//! | `stage` | what all measurements use: the broker, the filled topics, the warm JVM |
+//! | `stage` | shared broker, input topics and warm JVM |
 //! | `throughput`, `restoration`, `latency`, `idle` | the measurements |
 //! | `report`, `tables` | their section of the page |
 
@@ -40,12 +39,12 @@ use self::stage::Stage;
 pub(crate) use self::topics::Topics;
 use crate::server::Plan;
 
-/// One broker, at which a new group does not wait for further members.
+/// Plans one broker with no initial rebalance delay.
 pub(crate) fn plan() -> Plan {
     Plan { settings: vec![("group.initial.rebalance.delay.ms", "0".to_owned())], ..Plan::single() }
 }
 
-/// Measures the chosen rows once. One that fails is noted in the report.
+/// Measures the selected rows once, recording failures in the report.
 pub(crate) fn measure(
     programs: &Programs,
     (folder, bootstrap): (&Path, &str),

@@ -10,14 +10,14 @@ use fastrand::Rng;
 
 use super::input::{Event, letters, one_of};
 
-/// In a round, which begins with one person.
+/// Auctions per round. Each round starts with one person.
 const AUCTIONS: i64 = 3;
 const BIDS: i64 = 46;
 const ROUND_MS: i64 = 5;
-/// Bids go to so many of the latest auctions, and come from so many of the latest persons.
+/// Number of recent auctions and persons that bids refer to.
 const OPEN_AUCTIONS: i64 = 100;
 const ACTIVE_PERSONS: i64 = 1_000;
-/// One auction and one person in so many are hot.
+/// Spacing of hot auctions and persons.
 const HOT_EVERY: i64 = 100;
 
 pub(super) fn events(mut rng: Rng, first_ms: i64, with_bids: bool) -> impl Iterator<Item = Event> {
@@ -34,7 +34,7 @@ pub(super) fn events(mut rng: Rng, first_ms: i64, with_bids: bool) -> impl Itera
     })
 }
 
-/// The hot one, but for one time in `cold_every`: then any of the `recent` ones up to `last`.
+/// Picks the hot id or, one time in `cold_every`, any of the `recent` ids up to `last`.
 fn chosen(rng: &mut Rng, last: i64, recent: i64, cold_every: u32) -> i64 {
     if rng.u32(..cold_every) > 0 {
         return last / HOT_EVERY * HOT_EVERY;

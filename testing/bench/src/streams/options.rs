@@ -1,4 +1,4 @@
-//! What the command line chooses.
+//! Command-line options.
 
 use clap::ValueEnum;
 
@@ -32,7 +32,7 @@ pub(crate) struct Options {
 }
 
 impl Options {
-    /// With the options that all parts have.
+    /// Applies the options common to all parts.
     pub(crate) fn with(&self, rows: Option<&str>, shrink: u64) -> Self {
         Self { rows: rows.unwrap_or_default().to_owned(), shrink: shrink.max(1), ..self.clone() }
     }
@@ -42,7 +42,7 @@ impl Options {
         self.wrap.is_some() || !self.runs(System::Kafka)
     }
 
-    /// Those that say how much is measured.
+    /// Formats the workload size options.
     pub(super) fn as_typed(&self) -> String {
         let guarantee = self.guarantee.map(|one| format!(" --guarantee {}", one.name()));
         let records = self.records.map(|records| format!(" --records {records}"));
@@ -62,7 +62,7 @@ impl Options {
         self.system.is_empty() || self.system.contains(&system)
     }
 
-    /// Those of `systems` that are chosen.
+    /// Filters `systems` to the selected ones.
     pub(super) fn among(&self, systems: &[System]) -> Vec<System> {
         systems.iter().copied().filter(|system| self.runs(*system)).collect()
     }
@@ -75,7 +75,7 @@ impl Options {
         self.restore_mb * 1_000_000 / self.shrink
     }
 
-    /// The words before our worker's command.
+    /// Returns the command prefix for our worker.
     pub(super) fn wrapper(&self, app: &str) -> Vec<String> {
         crate::driver::words(&self.wrap.as_deref().unwrap_or_default().replace("{app}", app))
     }

@@ -9,8 +9,7 @@ use anyhow::{Context, Result, ensure};
 use super::job::{Job, System};
 
 const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/drivers/streams");
-/// Writes its process id to the file `$0` and becomes the worker, which so is known also as the
-/// child of a profiler.
+/// Writes the PID to the file `$0` and execs the worker, so the PID is known even under a profiler.
 const NOTE_PID: &str = r#"echo $$ > "$0" && exec "$@""#;
 
 #[derive(Debug)]
@@ -36,7 +35,7 @@ impl Programs {
         Ok(Self { vltava: vltava.to_owned(), worker, class_path })
     }
 
-    /// A compiler thread that ended would take its CPU time out of sight.
+    /// Keeps compiler threads alive, since an exited thread's CPU time cannot be read.
     pub(super) fn jvm(&self, port: u16, log: &Path) -> Result<Command> {
         let mut command = Command::new("java");
         command.args(["-Xmx1G", "-XX:-UseDynamicNumberOfCompilerThreads"]);

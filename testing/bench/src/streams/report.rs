@@ -1,4 +1,4 @@
-//! What was measured, and the section of `docs/performance.md` that says so.
+//! Results and their section of `docs/performance.md`.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,7 +14,7 @@ use super::topics::PARTITIONS;
 use super::worker::Sample;
 use crate::page::Section;
 
-/// The kernel counts CPU time in such steps.
+/// Resolution of the kernel's CPU accounting.
 const MIN_CPU_SECONDS: f64 = 0.01;
 
 #[derive(Debug, Clone, Copy)]

@@ -1,5 +1,4 @@
-//! What it costs a worker without state to read a table from its changelog. Both systems read the
-//! same topic.
+//! Cost of restoring a table from its changelog. Both systems read the same topic.
 
 use std::time::{Duration, Instant};
 
@@ -18,9 +17,10 @@ use super::worker::{Sample, Status, Worker};
 /// Key and value together.
 pub(super) const ROW_BYTES: u64 = 1_000;
 const KEY_BYTES: usize = 16;
-/// Values are pieces of a random text, so long that no block of a store has a piece twice.
+/// Size of the random text that values are sliced from, large enough to avoid repeats within a
+/// store block.
 const TEXT_BYTES: usize = 8 << 20;
-/// So many rows are looked up afterwards.
+/// Number of rows verified after restoration.
 pub(super) const LOOKUPS: u64 = 1_000;
 const TIMEOUT: Duration = Duration::from_secs(600);
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(60);

@@ -6,7 +6,7 @@ use super::input::Input::{self, Clicks, Lines, Nexmark, NexmarkWithoutBids, Orde
 #[derive(Debug)]
 pub(super) struct Row {
     pub(super) name: &'static str,
-    /// What both workers know it by.
+    /// The app's name in both workers.
     pub(super) app: &'static str,
     pub(super) input: Input,
     /// How many are generated: enough for 2 CPU seconds of a warm Kafka Streams. Rows with the same

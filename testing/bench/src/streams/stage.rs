@@ -1,4 +1,4 @@
-//! What all measurements use: the broker, the topics that are filled, and the JVM that stays warm.
+//! Shared fixtures: the broker, the input topics and the warm JVM.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -15,7 +15,7 @@ use super::topics::Topics;
 use super::worker::{Sample, Worker};
 use crate::server::free_ports;
 
-/// Generated records begin so long ago, so that none is in the future.
+/// Age of the first record, chosen so that no timestamp is in the future.
 const INPUT_AGE: Duration = Duration::from_secs(12 * 60 * 60);
 
 pub(super) struct Stage<'a> {
@@ -24,7 +24,7 @@ pub(super) struct Stage<'a> {
     programs: &'a Programs,
     folder: &'a Path,
     bootstrap: &'a str,
-    /// Between two jobs. One in which a job has failed is not used again.
+    /// The idle JVM. It is discarded after a failed job.
     pub(super) jvm: Option<Worker>,
     filled: BTreeSet<String>,
     jobs: u32,
@@ -42,7 +42,7 @@ impl<'a> Stage<'a> {
         Ok(Self { options, topics, programs, folder, bootstrap, jvm: None, filled, jobs: 0 })
     }
 
-    /// Topics with so many records together; gives what their names begin with.
+    /// Fills topics with `records` records in total and returns their prefix.
     pub(super) fn filled(&mut self, input: Input, records: u64) -> Result<String> {
         let name = format!("{input:?}-{records}");
         if self.filled.contains(&name) {
@@ -63,7 +63,7 @@ impl<'a> Stage<'a> {
         Ok(name)
     }
 
-    /// With an id of its own and an empty output topic.
+    /// Creates a job with a unique id and an empty output topic.
     pub(super) fn job(
         &mut self,
         app: &'static str,
@@ -113,7 +113,7 @@ impl<'a> Stage<'a> {
             .send("POST", "/start", &job.properties())
             .and_then(|_| watch(&self.topics, &jvm, before))
             .inspect_err(|_| jvm.show_log())?;
-        // What was measured holds also if the app does not stop: the JVM is killed then.
+        // If the app does not stop, the JVM is killed and the measurement remains valid.
         self.jvm = jvm.send("POST", "/stop", "").is_ok().then_some(jvm);
         Ok(watched)
     }

@@ -1,5 +1,4 @@
-//! What it costs a worker to process topics that are full, from its first record until it has
-//! committed the last.
+//! Cost of processing prefilled topics, from the first record to the last commit.
 
 use std::time::{Duration, Instant};
 
@@ -13,10 +12,10 @@ use super::topics::{Offsets, POLL, Topics};
 use super::worker::{Sample, Worker};
 
 const TIMEOUT: Duration = Duration::from_secs(120);
-/// How long Kafka Streams runs an app uncounted before each row, and in a new JVM.
+/// Warm-up times of Kafka Streams, per row and for a new JVM.
 pub(super) const WARM_UP: Duration = Duration::from_secs(2);
 pub(super) const FIRST_WARM_UP: Duration = Duration::from_secs(15);
-/// Answering costs the worker CPU time, so it is seldom asked.
+/// Infrequent, because status requests cost the worker CPU time.
 const STATUS_EVERY: Duration = Duration::from_secs(1);
 
 /// A system's figures get into the report unless it has failed, or its results differ from those of
@@ -55,7 +54,7 @@ pub(super) fn measure(
     Ok(())
 }
 
-/// Runs the app until the time is used up, anew whenever it is through its input.
+/// Runs the app repeatedly until the warm-up time has elapsed.
 fn warm_up(stage: &mut Stage<'_>, row: &Row, guarantee: Guarantee, input: &str) -> Result<()> {
     let whole = if stage.jvm.is_some() { WARM_UP } else { FIRST_WARM_UP };
     let mut left = whole.div_f64(stage.options.shrink as f64);
@@ -90,8 +89,8 @@ fn inputs(row: &Row, job: &Job) -> Vec<String> {
     row.reads.iter().map(|topic| format!("{}-{topic}", job.input)).collect()
 }
 
-/// A sample from when the group had committed all of its input and its repartition topics; none if
-/// that is not so by `deadline`.
+/// Returns a sample taken once all input and repartition offsets are committed, or `None` at
+/// `deadline`.
 fn finished(
     topics: &Topics,
     worker: &Worker,
@@ -102,8 +101,8 @@ fn finished(
     read.retain(|topic| topic.ends_with("-repartition"));
     read.extend(inputs(row, job));
     let mut asked = Instant::now();
-    // The ends must be the same at two looks: a transaction's markers are not written at one
-    // moment.
+    // End offsets must match across two polls, since transaction markers are not written
+    // atomically.
     let mut first_look: Option<(Offsets, Sample)> = None;
     while Instant::now() < deadline {
         let (committed, ends) = (topics.committed(&job.id)?, topics.ends(&read)?);

@@ -12,9 +12,8 @@ use tokio::runtime::Runtime;
 
 use super::digest::{Compare, Digest, Digester};
 
-/// Of every topic.
 pub(super) const PARTITIONS: i32 = 4;
-/// Longest time for anything, such as filling a topic.
+/// Timeout for any operation, such as filling a topic.
 const TIMEOUT: Duration = Duration::from_secs(300);
 const BATCH_BYTES: usize = 128 * 1024;
 pub(super) const POLL: Duration = Duration::from_millis(20);
@@ -52,7 +51,7 @@ impl Topics {
         })
     }
 
-    /// Those whose names begin with `<id>-`.
+    /// Lists the topics prefixed with `<id>-`.
     pub(super) fn of(&self, id: &str) -> Result<Vec<String>> {
         let all = self.wait("list topics", async { Ok(self.admin.list_topics().await?) })?;
         let prefix = format!("{id}-");
@@ -94,7 +93,7 @@ impl Topics {
         self.wait("fetch offsets", async { Ok(self.admin.committed_offsets(group).await?) })
     }
 
-    /// Of the committed records, from the first on.
+    /// Creates a read-committed consumer at the earliest offset.
     pub(super) fn consumer(&self, topic: &str) -> Consumer {
         let _entered = self.runtime.enter();
         let config = ConsumerConfig {

@@ -13,7 +13,7 @@ use crate::server::{self, Server};
 
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 const START_POLL: Duration = Duration::from_millis(2);
-/// Of the log, shown when something has failed.
+/// Log lines shown on failure.
 const LAST_LINES: usize = 20;
 
 #[derive(Debug, Default, Deserialize)]
@@ -48,7 +48,7 @@ pub(super) struct Sample {
 #[derive(Debug)]
 pub(super) struct Worker {
     process: Server,
-    /// Of the worker itself, where `process` is a profiler.
+    /// The worker's PID, even if `process` is a profiler.
     pid: u32,
     log: PathBuf,
     pub(super) spawned: Instant,
@@ -97,8 +97,7 @@ impl Worker {
         Ok(status)
     }
 
-    /// Waits until the status is as wanted; gives the last sample from before it was, which may be
-    /// `first`.
+    /// Waits for a matching status and returns the last sample before it, which may be `first`.
     pub(super) fn until(
         &self,
         first: Sample,
@@ -118,13 +117,12 @@ impl Worker {
         }
     }
 
-    /// Waits until it begins to process; gives a sample from just before.
+    /// Waits for processing to start and returns the preceding sample.
     pub(super) fn begun(&self, started: Sample) -> Result<Sample> {
         self.until(started, (START_TIMEOUT, START_POLL), |s| s.is_running() || s.processed > 0)
     }
 
-    /// Without the CPU time of a JVM's compilers, which a process that has run for long no longer
-    /// spends.
+    /// Takes a sample that excludes JIT compiler time, which a long-running JVM no longer spends.
     pub(super) fn sample(&self) -> Result<Sample> {
         let mut cpu_seconds = server::cpu_seconds_of(self.pid)?;
         for thread in std::fs::read_dir(format!("/proc/{}/task", self.pid))? {

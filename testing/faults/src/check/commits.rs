@@ -1,4 +1,4 @@
-//! The group's offsets: what was committed was read, and what was committed stays committed.
+//! Checks that committed offsets cover only consumed records and are never lost.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ pub(super) fn check(history: &History, verdict: &mut Verdict) {
     across_assignments(history, verdict);
 }
 
-/// Within one assignment: never beyond what was read, never back.
+/// Within an assignment, commits never regress or pass the consumed position.
 fn one_consumer(consumer: &Client, verdict: &mut Verdict) {
     let mut read: BTreeMap<Partition, Offset> = BTreeMap::new();
     let mut committed: BTreeMap<Partition, Offset> = BTreeMap::new();
@@ -42,8 +42,7 @@ fn one_consumer(consumer: &Client, verdict: &mut Verdict) {
     }
 }
 
-/// Who is given a partition goes on at least where the group was told that it stands; so it is at
-/// the end.
+/// New owners and the final offsets must be at or after the last acknowledged commit.
 fn across_assignments(history: &History, verdict: &mut Verdict) {
     let mut commits: BTreeMap<Partition, Vec<(Time, Offset)>> = BTreeMap::new();
     for (time, event) in history.consumers.iter().flat_map(|consumer| &consumer.events) {

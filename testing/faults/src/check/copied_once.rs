@@ -1,5 +1,4 @@
-//! Each record of the load is copied by one transaction, and by the time that the group's offsets
-//! say so.
+//! Checks that each record is copied exactly once, consistently with the group's offsets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,8 +8,7 @@ use crate::cluster::PARTITIONS;
 use crate::copies::Ranges;
 use crate::history::{Client, Event, History, Offset, Partition, TransactionEnd, Value};
 
-/// One transaction goes on where another one ended, and the group's offsets are where the last one
-/// ended.
+/// Checks that copied ranges are contiguous and end at the group's offsets.
 pub(super) fn check(facts: &Facts, found: &BTreeMap<&Value, &Ranges>, verdict: &mut Verdict) {
     let mut copied: BTreeMap<Partition, Vec<(Offset, Offset, &Value)>> = BTreeMap::new();
     for (transaction, ranges) in found {
@@ -20,7 +18,7 @@ pub(super) fn check(facts: &Facts, found: &BTreeMap<&Value, &Ranges>, verdict: &
     }
     let offsets: BTreeMap<Partition, Offset> = committed(&facts.history.last_copies).collect();
     for partition in 0..PARTITIONS {
-        // Without an offset the group would begin anew.
+        // Without an offset the group would restart at 0.
         let offset = offsets.get(&partition).copied().unwrap_or(0);
         let copied = copied.entry(partition).or_default();
         copied.sort_unstable();

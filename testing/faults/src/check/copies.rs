@@ -1,5 +1,4 @@
-//! What copiers wrote in transactions: all of a committed one is there, and nothing of an aborted
-//! one was ever read.
+//! Checks that committed transactions are complete and aborted ones are never read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +6,7 @@ use super::{Facts, Rule, Verdict, copied_once};
 use crate::copies::{Copied, PARTS, Ranges};
 use crate::history::{Client, Event, History, Offset, Partition, TransactionEnd, Value};
 
-/// What became of the copiers' transactions.
+/// Transaction outcomes.
 type Ends = BTreeMap<Value, TransactionEnd>;
 
 pub(super) fn check(facts: &Facts, verdict: &mut Verdict) {
@@ -27,7 +26,7 @@ pub(super) fn check(facts: &Facts, verdict: &mut Verdict) {
     copied_once::check(facts, &found, verdict);
 }
 
-/// The last that each copier said of each transaction.
+/// Returns the last reported state of each transaction.
 pub(super) fn ends<'a>(copiers: impl IntoIterator<Item = &'a Client>) -> Ends {
     let mut ends = Ends::new();
     for copier in copiers {
@@ -54,7 +53,7 @@ fn copies(reader: &Client) -> impl Iterator<Item = ((Partition, Offset), &Copied
     })
 }
 
-/// Nobody reads what was not to be committed.
+/// Detects reads of aborted records.
 fn aborted_read(reader: &Client, ends: &Ends, verdict: &mut Verdict) {
     let copied = copies(reader).map(|(_, copy)| copy.transaction.clone());
     let latest = reader.events.iter().filter_map(|(_, event)| match event {
@@ -72,7 +71,7 @@ fn aborted_read(reader: &Client, ends: &Ends, verdict: &mut Verdict) {
     }
 }
 
-/// What was read once is there at the end, at the same place.
+/// Checks that every record read is still at the same offset at the end.
 fn inconsistent(history: &History, verdict: &mut Verdict) {
     let last: BTreeMap<_, _> = copies(&history.last_copies).collect();
     for reader in &history.followers {
@@ -90,8 +89,7 @@ fn inconsistent(history: &History, verdict: &mut Verdict) {
     }
 }
 
-/// Of each committed transaction all records are there, and once. Gives what each transaction that
-/// is there has copied.
+/// Checks that committed records appear exactly once. Returns the ranges of each transaction found.
 fn whole<'a>(
     history: &'a History,
     ends: &Ends,

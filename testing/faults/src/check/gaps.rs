@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 
 use crate::history::{Client, Event, Partition, Time, TransactionEnd};
 
-/// The longest such time of each producer, in nanoseconds, over all partitions. What was still
-/// unanswered when the load ended counts until it was answered: producers end by waiting for all of
-/// their records.
+/// Returns each producer's longest gap on any partition, in nanoseconds. Writes pending at the end
+/// count until they complete, since producers flush before exiting.
 pub(super) fn longest(producers: &[Client]) -> BTreeMap<String, u64> {
     producers.iter().map(|producer| (producer.name.clone(), of_one(producer))).collect()
 }
@@ -58,7 +57,7 @@ fn of_one(producer: &Client) -> u64 {
     longest.max(never_answered(producer, &since, &open))
 }
 
-/// A producer that died or hung leaves attempts without an answer: they count up to its last line.
+/// Counts the pending writes of a dead or hung producer up to its last line.
 fn never_answered(
     producer: &Client,
     since: &BTreeMap<Partition, Time>,

@@ -36,7 +36,7 @@ fn possible(history: &History) -> BTreeMap<String, Possible> {
             let possible = values.entry(key).or_insert_with(|| vec![None]);
             match end {
                 TransactionEnd::Committed => *possible = vec![value],
-                // It may have been committed all the same.
+                // The commit may have succeeded.
                 TransactionEnd::Asked => possible.push(value),
                 TransactionEnd::Aborted => {}
             }

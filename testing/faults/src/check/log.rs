@@ -1,4 +1,4 @@
-//! The log at the end against what producers were told and consumers saw.
+//! Checks the final log against acknowledgements and consumed records.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,11 +40,11 @@ fn lost(facts: &Facts, places: &BTreeMap<&Value, Vec<(Partition, Offset)>>, verd
     }
 }
 
-/// All readers agree, also with one another on what is no longer there.
+/// Checks that all readers agree, including on records missing from the final log.
 fn inconsistent(facts: &Facts, verdict: &mut Verdict) {
     let mut seen = facts.log.clone();
     let mut gone = BTreeSet::new();
-    // The last reader too: its own second look at an offset may differ from its first.
+    // Include the final reader, whose two reads of an offset may differ.
     let readers = facts.history.consumers.iter().chain([&facts.history.last_read]);
     for reader in readers {
         for (partition, offset, value) in reads(reader) {

@@ -1,18 +1,15 @@
-//! The rules, after those of Jepsen's Kafka workload: pure functions of what clients did and saw.
+//! Consistency checks over the client history, based on Jepsen's Kafka workload.
 //!
-//! - an acknowledged record is in the log at the end, at the offset that its producer was told
-//!   ([`log`]);
-//! - no value is there twice, and each producer's values are in its order in each partition
-//!   ([`log`]);
-//! - one value per partition and offset, whoever reads it and whenever ([`log`]);
-//! - a consumer's offsets only rise while it keeps a partition, and leave nothing out ([`polls`]);
+//! - an acknowledged record is in the final log at its acknowledged offset ([`log`]);
+//! - no value is duplicated, and each partition preserves producer order ([`log`]);
+//! - all reads of a partition and offset return the same value ([`log`]);
+//! - a consumer's offsets increase without gaps within an assignment ([`polls`]);
 //! - a group's committed offsets never pass what was read, and never go back ([`commits`]);
 //! - the group has seen every acknowledged record ([`polls`]);
-//! - a committed transaction is there as a whole, and nothing of an aborted one was ever read
-//!   ([`copies`]);
-//! - transactions copy each record once, as the offsets say that they commit ([`copied_once`]);
+//! - committed transactions are complete, and aborted ones are never read ([`copies`]);
+//! - transactions copy each record once, consistently with their offsets ([`copied_once`]);
 //! - a compacted topic has the last value of each key ([`latest`]);
-//! - how long nobody acknowledged anything is measured, not judged ([`gaps`]).
+//! - gaps between acknowledgements are measured but never fail a run ([`gaps`]).
 
 mod commits;
 mod copied_once;
@@ -32,10 +29,10 @@ pub(crate) use copied_once::uncopied;
 
 use crate::history::{Client, Event, History, Offset, Partition, Value};
 
-/// How many breaches of one rule are told with their details.
+/// Violations reported in detail per rule.
 const EXAMPLES: usize = 5;
 
-/// What may be broken.
+/// A consistency rule.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Rule {
     Lost,
@@ -55,7 +52,7 @@ pub(crate) enum Rule {
 }
 
 impl Rule {
-    /// What the rule's breach is called.
+    /// Returns the name of the violation.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Lost => "acknowledged records lost",
@@ -76,19 +73,18 @@ impl Rule {
     }
 }
 
-/// What came out.
+/// The result of checking a history.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Verdict {
     pub(crate) attempted: usize,
     pub(crate) acknowledged: usize,
-    /// Records that are there twice because a client sent them again with a new producer epoch,
-    /// which no broker can know.
+    /// Duplicates resent under a new producer epoch, which no broker can detect.
     pub(crate) sent_again: usize,
-    /// Committed ones.
+    /// Committed transactions.
     pub(crate) transactions: usize,
     /// Writes given up after all retries, by error.
     pub(crate) failed: BTreeMap<String, usize>,
-    /// Breaches by rule, with the first few told.
+    /// Violation count and first examples, by rule.
     breaches: BTreeMap<Rule, (usize, Vec<String>)>,
     /// The longest time without an acknowledgement, in nanoseconds, by producer.
     pub(crate) longest_gap: BTreeMap<String, u64>,
@@ -105,7 +101,7 @@ impl Verdict {
         self.breaches.is_empty()
     }
 
-    /// A line for each rule that was broken, and for each breach that is told.
+    /// Returns one line per violated rule and per example.
     pub(crate) fn describe(&self) -> Vec<String> {
         let mut lines = Vec::new();
         for (rule, (count, told)) in &self.breaches {
@@ -124,24 +120,24 @@ impl Verdict {
     }
 }
 
-/// An acknowledged record: where its producer was told it is (below 0: not told).
+/// The acknowledged position of a record. A negative offset means unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Place {
     partition: Partition,
     offset: Offset,
 }
 
-/// The history in the order in which the rules need it.
+/// The history, indexed for the checks.
 struct Facts<'a> {
     history: &'a History,
     acknowledged: BTreeMap<Value, Place>,
-    /// What had no answer when its producer began a new epoch.
+    /// Values in flight when their producer bumped its epoch.
     sent_again: BTreeSet<Value>,
     /// The log at the end.
     log: BTreeMap<(Partition, Offset), &'a Value>,
 }
 
-/// Judges a run.
+/// Checks a run.
 pub(crate) fn check(history: &History) -> Verdict {
     let mut verdict = Verdict::default();
     let mut acknowledged = BTreeMap::new();
@@ -195,8 +191,7 @@ fn sent_again(producer: &Client) -> BTreeSet<Value> {
     again.into_iter().map(value).collect()
 }
 
-/// The values that were acknowledged, and those that consumers have read: the group is done when it
-/// has read them all.
+/// Counts acknowledged values that no consumer has read yet.
 pub(crate) fn unseen(history: &History) -> usize {
     let seen: BTreeSet<&Value> =
         history.consumers.iter().flat_map(reads).map(|(_, _, value)| value).collect();

@@ -1,4 +1,4 @@
-//! What each consumer of the group read, assignment by assignment.
+//! Checks each consumer's reads per assignment.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,6 @@ pub(super) fn check(facts: &Facts, verdict: &mut Verdict) {
     for consumer in &facts.history.consumers {
         one_consumer(consumer, facts, verdict);
     }
-    // Where nobody consumed there is nothing to have seen.
     if facts.history.consumers.is_empty() {
         return;
     }
@@ -17,7 +16,7 @@ pub(super) fn check(facts: &Facts, verdict: &mut Verdict) {
         facts.history.consumers.iter().flat_map(reads).map(|(_, _, value)| value).collect();
     let kept: BTreeSet<&Value> = facts.log.values().copied().collect();
     for (value, place) in &facts.acknowledged {
-        // What is lost is told as lost.
+        // Lost records are reported separately.
         if !seen.contains(value) && kept.contains(value) {
             verdict.breach(Rule::Unseen, || format!("{value}, acknowledged at {place:?}"));
         }
@@ -29,7 +28,7 @@ fn one_consumer(consumer: &Client, facts: &Facts, verdict: &mut Verdict) {
     let mut last: BTreeMap<Partition, Offset> = BTreeMap::new();
     for (_, event) in &consumer.events {
         match event {
-            // The position after an assignment is the group's, whoever had the partition before.
+            // An assignment resets the position to the group's offset.
             Event::Assigned(_) | Event::Revoked(_) => last.clear(),
             Event::Read { partition, offset, .. } => {
                 let before = last.insert(*partition, *offset);

@@ -46,7 +46,7 @@ fn an_acknowledged_record_that_is_gone_is_lost() {
 }
 
 #[test]
-fn what_was_read_and_is_gone_is_inconsistent_also_if_nobody_was_told_that_it_was_written() {
+fn read_record_that_disappears_is_inconsistent_even_if_unacknowledged() {
     let mut history = healthy();
     history.producers = vec![client("p", &["T 0 0", "T 1 0", "K 0 0 0", "F 1 0 TIMED_OUT"])];
     history.last_read = client("last", &["P 0 0 p:0"]);
@@ -55,30 +55,30 @@ fn what_was_read_and_is_gone_is_inconsistent_also_if_nobody_was_told_that_it_was
 }
 
 #[test]
-fn a_value_that_is_there_twice_is_duplicated() {
+fn detects_duplicates() {
     let mut history = healthy();
     history.last_read = client("last", &["P 0 0 p:0", "P 0 1 p:1", "P 0 2 p:1"]);
     assert_eq!(broken(&history), [(Rule::Duplicated, 1)]);
 }
 
 #[test]
-fn a_client_that_begins_a_new_epoch_may_write_again_what_has_no_answer() {
+fn new_epoch_may_duplicate_in_flight_records() {
     let mut history = healthy();
     history.last_read = client("last", &["P 0 0 p:0", "P 0 1 p:1", "P 0 2 p:0"]);
     history.producers = vec![client("p", &["T 0 0", "T 1 0", "B", "K 0 0 2", "K 1 0 1"])];
     assert_eq!(broken(&history), []);
     assert_eq!(check(&history).sent_again, 1);
-    // It had its answer before.
+    // Acknowledged before the epoch bump.
     history.producers = vec![client("p", &["T 0 0", "T 1 0", "K 0 0 0", "B", "K 1 0 1"])];
     assert_eq!(broken(&history), [(Rule::Duplicated, 1)]);
 }
 
 #[test]
-fn a_record_elsewhere_than_its_producer_was_told_is_inconsistent() {
+fn record_at_other_than_acknowledged_offset_is_inconsistent() {
     let mut history = healthy();
     history.producers = vec![client("p", &["T 0 0", "T 1 0", "K 0 0 0", "K 1 0 7"])];
     assert_eq!(broken(&history), [(Rule::Inconsistent, 1)]);
-    // A client that was answered "you have sent this before" is told no offset.
+    // A duplicate-sequence response has no offset.
     history.producers = vec![client("p", &["T 0 0", "T 1 0", "K 0 0 0", "K 1 0 -1"])];
     assert_eq!(broken(&history), []);
 }
@@ -100,7 +100,7 @@ fn a_producers_order_is_kept() {
 }
 
 #[test]
-fn polls_neither_go_back_nor_leave_anything_out() {
+fn polls_neither_rewind_nor_skip() {
     let mut history = healthy();
     history.consumers = vec![client("c", &["A 0", "P 0 0 p:0", "P 0 1 p:1", "P 0 0 p:0", "C 0 2"])];
     assert_eq!(broken(&history), [(Rule::NotMonotonic, 1)]);
@@ -114,7 +114,7 @@ fn polls_neither_go_back_nor_leave_anything_out() {
 }
 
 #[test]
-fn after_a_new_assignment_a_consumer_may_read_again_what_was_not_committed() {
+fn allows_rereading_uncommitted_records_after_rebalance() {
     let mut history = healthy();
     history.consumers = vec![client(
         "c",
@@ -124,7 +124,7 @@ fn after_a_new_assignment_a_consumer_may_read_again_what_was_not_committed() {
 }
 
 #[test]
-fn a_commit_of_what_was_not_read_is_found() {
+fn detects_commit_of_unread_records() {
     let mut history = healthy();
     history.consumers = vec![client("c", &["A 0", "P 0 0 p:0", "P 0 1 p:1", "C 0 3"])];
     history.group_offsets = [(0, 3)].into();
@@ -132,7 +132,7 @@ fn a_commit_of_what_was_not_read_is_found() {
 }
 
 #[test]
-fn a_commit_that_is_forgotten_is_found_at_the_next_assignment_and_at_the_end() {
+fn detects_lost_commit_at_rebalance_and_at_end() {
     let mut history = healthy();
     history.consumers = vec![client(
         "c",
@@ -146,7 +146,7 @@ fn a_commit_that_is_forgotten_is_found_at_the_next_assignment_and_at_the_end() {
 }
 
 #[test]
-fn what_the_group_never_read_is_unseen() {
+fn unconsumed_records_are_unseen() {
     let mut history = healthy();
     history.consumers = vec![client("c", &["A 0", "P 0 0 p:0", "C 0 1"])];
     history.group_offsets.clear();
@@ -167,7 +167,7 @@ fn the_longest_time_without_an_acknowledgement_is_measured_for_each_partition() 
 }
 
 #[test]
-fn breaches_are_counted_and_the_first_few_told() {
+fn counts_violations_and_reports_first_few() {
     let mut history = healthy();
     let lines: Vec<String> = (0..20).map(|i| format!("K {i} 0 {i}")).collect();
     let lines: Vec<&str> = lines.iter().map(String::as_str).collect();

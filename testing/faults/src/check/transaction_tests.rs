@@ -66,7 +66,7 @@ fn a_healthy_run_is_clean() {
 #[test]
 fn a_committed_transaction_that_is_gone_is_lost() {
     let history = without(|event| copy_of(event).is_some_and(|(number, _)| number == 2));
-    // What it copied counts as copied for the group all the same.
+    // The group's offsets still cover its input.
     assert_eq!(broken(&history), [(Rule::TransactionLost, 1), (Rule::TransactionTorn, 1)]);
 }
 
@@ -77,9 +77,9 @@ fn a_transaction_of_which_a_record_is_gone_is_torn() {
 }
 
 #[test]
-fn offsets_that_did_not_become_valid_with_their_transaction_tear_it() {
+fn transaction_with_uncommitted_offsets_is_torn() {
     let mut history = without(|event| matches!(event, Event::Committed { .. }));
-    // The copiers would begin anew; and so they would with an offset that is too low.
+    // The copiers would reprocess input, as they would with too low an offset.
     assert_eq!(broken(&history), [(Rule::Unseen, 4), (Rule::TransactionTorn, 1)]);
     history.last_copies.events.extend(client("last-follower", &["C 0 2"]).events);
     assert_eq!(broken(&history), [(Rule::Unseen, 2), (Rule::TransactionTorn, 1)]);
@@ -99,7 +99,7 @@ fn records_that_two_transactions_have_copied_are_doubled() {
 }
 
 #[test]
-fn nothing_of_an_aborted_transaction_is_read_by_anybody() {
+fn detects_aborted_reads() {
     let mut history = healthy();
     let line = latest(1).into_iter().find(|line| !line.ends_with('-')).unwrap();
     history.followers.push(client("f", &[&line]));
@@ -107,7 +107,7 @@ fn nothing_of_an_aborted_transaction_is_read_by_anybody() {
 }
 
 #[test]
-fn a_transaction_whose_commit_was_not_confirmed_may_be_there_or_not() {
+fn unconfirmed_commit_may_have_either_outcome() {
     let unconfirmed = |mut history: History| {
         history.copiers =
             vec![client("c", &["X 0 asked 0@0-2", "X 0 committed 0@0-2", "X 2 asked 0@2-4"])];
@@ -126,7 +126,7 @@ fn a_key_without_its_last_value_is_outdated() {
 }
 
 #[test]
-fn what_no_copier_has_copied_is_unseen() {
+fn uncopied_records_are_unseen() {
     let mut history = healthy();
     history.producers.push(client("q", &["T 0 0", "K 0 0 4"]));
     history.last_read.events.extend(client("last", &["P 0 4 q:0"]).events);

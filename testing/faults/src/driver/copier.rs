@@ -17,7 +17,7 @@ use crate::copies::{COPIERS, COPIES, COPIES_PARTITIONS, Copied, PARTS, Range, Ra
 use crate::history::Value;
 use crate::load::DELIVERY_TIMEOUT_MS;
 
-/// Of so many transactions one is aborted.
+/// One in this many transactions is aborted.
 const ABORTED_OF: u64 = 4;
 const TRANSACTION_TIMEOUT_MS: u32 = 30_000;
 
@@ -57,7 +57,7 @@ pub(super) async fn run(client: &Client, name: &str, stop: CancellationToken) ->
     Ok(())
 }
 
-/// Replaces the one before: its last transaction has ended when this returns.
+/// Fences the previous producer and waits for its last transaction to end.
 async fn new_producer(client: &Client, name: &str) -> TransactionalProducer {
     loop {
         let config =
@@ -73,7 +73,7 @@ async fn new_producer(client: &Client, name: &str) -> TransactionalProducer {
     }
 }
 
-/// Calls the same method again as long as that is what its error asks for.
+/// Retries the call while its error is retriable.
 async fn again<F: Future<Output = Result<(), TransactionError>>>(
     call: impl Fn() -> F,
 ) -> Result<(), TransactionError> {
@@ -86,7 +86,7 @@ async fn again<F: Future<Output = Result<(), TransactionError>>>(
 }
 
 impl Copier<'_> {
-    /// Copies what one poll gave. Afterwards the consumer stands where the group's offsets are.
+    /// Copies one poll's records, leaving the consumer at the group's committed offsets.
     async fn copy(&mut self, number: u64, records: &[ConsumerRecord]) {
         let ranges = ranges(records);
         let aborts = number % ABORTED_OF == ABORTED_OF - 1;
@@ -106,14 +106,14 @@ impl Copier<'_> {
         match again(|| self.producer.abort_transaction()).await {
             Ok(()) => line(&[&"X", &number, &"aborted", &ranges]),
             Err(error) => {
-                // Whether it was committed is not known when that had been asked for.
+                // If the commit was requested, its outcome is unknown.
                 trouble(&error);
                 self.producer.close().await.ok();
                 self.producer = new_producer(self.client, self.name).await;
             }
         }
         for partition in self.consumer.assignment() {
-            // One that was lost meanwhile begins there anyway.
+            // A revoked partition resumes from the committed offset anyway.
             self.consumer.seek_to_committed(&partition).ok();
         }
     }

@@ -1,5 +1,5 @@
-//! The load by the crate `client`: the harness runs itself in the clients' namespace, once for each
-//! part.
+//! Workloads built on the `client` crate. Each runs as a harness subprocess in the clients'
+//! namespace.
 
 mod copier;
 mod overwriter;
@@ -32,7 +32,7 @@ pub(crate) enum Part {
     Overwrite,
     /// Reads what copiers have committed, until standard input ends
     Follow,
-    /// The same of all records, those of aborted transactions too: a control
+    /// Reads all records, including aborted ones, as a negative control
     FollowUncommitted,
     /// Reads all that copiers have committed once, and the offsets of their group
     Read,
@@ -41,7 +41,7 @@ pub(crate) enum Part {
 }
 
 impl Part {
-    /// As an argument of our own command line.
+    /// Returns the command-line argument for this part.
     pub(crate) fn argument(self) -> String {
         self.to_possible_value().map_or_else(String::new, |value| value.get_name().to_owned())
     }
@@ -49,7 +49,7 @@ impl Part {
 
 /// Runs one part.
 pub(crate) fn run(part: Part, name: &str, bootstrap: &str) -> Result<()> {
-    // Where the harness looks when a client ends by itself.
+    // The harness reads stderr if a client exits unexpectedly.
     tracing_subscriber::fmt().with_writer(std::io::stderr).with_ansi(false).init();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
@@ -74,15 +74,15 @@ fn end_of_input() -> CancellationToken {
     let ended = CancellationToken::new();
     let token = ended.clone();
     std::thread::spawn(move || {
-        // An error is as good as the end.
+        // Treat an error as EOF.
         std::io::stdin().read_to_end(&mut Vec::new()).ok();
         token.cancel();
     });
     ended
 }
 
-/// Writes a line for the checker, with the time since the first one: nobody compares it with
-/// another process's.
+/// Writes a history line. Its time is relative to the first line and never compared across
+/// processes.
 fn line(fields: &[&dyn Display]) {
     static FIRST: LazyLock<Instant> = LazyLock::new(Instant::now);
     let mut text = String::new();
@@ -93,7 +93,7 @@ fn line(fields: &[&dyn Display]) {
     println!("{text}{}", FIRST.elapsed().as_nanos());
 }
 
-/// Takes note of an error that a client goes on after.
+/// Records a non-fatal error.
 fn trouble(error: &dyn Display) {
     line(&[&"N", &error.to_string().replace(['\t', '\n'], " ")]);
 }

@@ -9,10 +9,10 @@ use super::{PAUSE, line, trouble};
 use crate::copies::{LATEST, Ranges, overwritten};
 use crate::load::DELIVERY_TIMEOUT_MS;
 
-/// Of a value: the topic has to grow.
+/// Value padding that makes the topic grow.
 const PADDING: usize = 1000;
 
-/// New values for the keys that are this number's turn.
+/// Returns the updates for round `number`.
 pub(super) fn records(name: &str, number: u64) -> impl Iterator<Item = ProducerRecord> {
     overwritten(number).map(move |(key, deleted)| {
         let value = format!("{number}:{}", "x".repeat(PADDING));

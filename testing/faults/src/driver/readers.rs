@@ -15,8 +15,7 @@ use crate::cluster::{PARTITIONS, TOPIC};
 use crate::copies::{COPIERS, COPIES, COPIES_PARTITIONS, LATEST};
 use crate::load::READ_IDLE;
 
-/// Key of a record that is written to every partition behind all others: whoever has read it has
-/// read everything.
+/// Key of the sentinel record that marks the end of each partition.
 const LAST: &str = "last";
 
 /// A reader of all partitions from their beginning.
@@ -58,9 +57,9 @@ pub(super) async fn follow(
     Ok(())
 }
 
-/// Reads everything once. What a transaction without an end holds back is missed.
+/// Reads everything once, except for records blocked by an open transaction.
 pub(super) async fn read(client: &Client) -> Result<()> {
-    // Others may have read everything before us.
+    // Earlier readers may have left sentinels too.
     let value = std::process::id().to_string();
     write_last(client, &value).await?;
     let consumer = reader(client, true);
@@ -98,7 +97,7 @@ async fn write_last(client: &Client, value: &str) -> Result<()> {
     Ok(producer.close().await?)
 }
 
-/// Writes a record down; `false` if it is one behind all others.
+/// Logs a record. Returns `false` for a sentinel.
 fn tell(record: &ConsumerRecord) -> Result<bool> {
     let key = record.key.as_deref().map(str::from_utf8).transpose()?;
     if key == Some(LAST) {

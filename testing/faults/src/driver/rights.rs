@@ -15,20 +15,19 @@ use super::{line, rights_check, trouble};
 pub(super) const HASH: Hash = Hash::Sha256;
 /// Between two changes.
 const PAUSE: Duration = Duration::from_millis(30);
-/// So many users are changed at a time; the older ones keep what they have, so that a loss is not
-/// written over.
+/// Number of users being modified. Older users stay unchanged so that a lost update remains
+/// visible.
 const IN_USE: usize = 10;
-/// One in so many changes begins a new user.
+/// One in this many changes creates a user.
 const NEW_USER_EVERY: u8 = 6;
-/// A run with fewer acknowledged changes shows nothing.
+/// Minimum acknowledged changes for a meaningful run.
 const LEAST_CHANGES: usize = 100;
 
-/// What a broker has of a user.
+/// A user's ACL and credential state on a broker.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Rights {
     pub(super) has_acl: bool,
-    /// Each password of a user has a number of iterations of its own, by which a description shows
-    /// it.
+    /// A unique iteration count identifies each password in describe responses.
     pub(super) iterations: Option<u32>,
 }
 
@@ -36,8 +35,8 @@ pub(super) struct Rights {
 pub(super) struct User {
     pub(super) name: String,
     pub(super) acknowledged: Rights,
-    /// What a change without an answer would leave. It may be carried out at any time, so the user
-    /// is not changed again.
+    /// The result of an unacknowledged change. It may apply at any time, so the user is not changed
+    /// again.
     pub(super) unanswered: Option<Rights>,
     /// The iterations of every password that was sent.
     pub(super) passwords: Vec<u32>,
@@ -86,7 +85,7 @@ impl User {
 
 /// Changes until `stop`, then checks. Its last note is a summary.
 pub(super) async fn run(client: &Client, stop: CancellationToken) -> Result<()> {
-    // The first try of a change that is tried again could be carried out after a later change.
+    // With retries, a delayed first attempt could apply after a later change.
     let mut config = client.config().clone();
     config.retry_timeout_ms = 0;
     let admin = Client::new(config).admin();

@@ -12,7 +12,6 @@ use super::POLL;
 use super::rights::{HASH, Rights, User};
 use crate::network::{KAFKA_PORT, LOGIN_PORT, broker_address};
 
-/// Brokers may take so long to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(20);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 

@@ -51,7 +51,7 @@ impl Drivers {
     fn java(&self, cluster: &Cluster) -> Command {
         let mut command = cluster.network.in_clients();
         command.args(["java", "-XX:TieredStopAtLevel=1", "-Xmx128m", "-XX:+UseSerialGC"]);
-        // Kafka's log goes to standard error, without a file that says so.
+        // Log to stderr without a configuration file.
         command.arg(format!("-Dlog4j2.loggerContextFactory={SIMPLE_LOG}"));
         command.arg("-Dorg.apache.logging.log4j.simplelog.level=WARN");
         command.args(["-cp", &self.class_path, "Load"]);

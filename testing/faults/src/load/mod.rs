@@ -1,5 +1,5 @@
-//! The load: clients as processes of their own. Those of librdkafka and Java write and read one by
-//! one, ours in transactions.
+//! Workload client processes. librdkafka and Java use plain produce and consume; our client uses
+//! transactions.
 
 mod drivers;
 mod process;
@@ -24,9 +24,9 @@ use settings::{
     PER_SECOND, java_consumes, java_produces, librdkafka_consumes, librdkafka_produces,
 };
 
-/// The group may take so long to read what is left; a session timeout may come before.
+/// Time for the group to read the remaining records, allowing for a session timeout.
 const READ_TIMEOUT: Duration = Duration::from_secs(45);
-/// Who reads everything gives up when nothing comes for so long.
+/// Idle timeout of the final reader.
 pub(crate) const READ_IDLE: Duration = Duration::from_secs(60);
 const FIRST_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -41,7 +41,7 @@ pub(crate) struct Load {
     copiers: Vec<Process>,
     overwriters: Vec<Process>,
     followers: Vec<Process>,
-    /// Who grants and revokes rights.
+    /// The client that grants and revokes permissions.
     administrator: Option<Process>,
 }
 
@@ -86,8 +86,8 @@ impl Load {
         Ok(load)
     }
 
-    /// Starts the clients with transactions, if there are any with this care, and waits until all
-    /// clients work.
+    /// Starts the transactional clients, if `care` has any, and waits for all clients to make
+    /// progress.
     pub(crate) fn start_transactions(&mut self, cluster: &Cluster, care: Care) -> Result<()> {
         let Some(follower) = care.follower() else { return self.wait_until_all_work() };
         for name in COPIER_NAMES {
@@ -131,12 +131,12 @@ impl Load {
         }
     }
 
-    /// Fails if a client ended by itself.
+    /// Fails if a client exited unexpectedly.
     pub(crate) fn check_alive(&mut self) -> Result<()> {
         self.processes().try_for_each(Process::check_alive)
     }
 
-    /// What the clients have written down so far.
+    /// Returns the history so far.
     pub(crate) fn history(&self) -> Result<History> {
         let read = |all: &[Process]| all.iter().map(Process::client).collect::<Result<Vec<_>>>();
         Ok(History {
@@ -149,8 +149,8 @@ impl Load {
         })
     }
 
-    /// Ends the producers, waits until the groups have read what was acknowledged (or do not get
-    /// on), ends the others, and reads everything.
+    /// Stops the producers, waits for the groups to catch up or stall, stops the other clients and
+    /// reads the final log.
     pub(crate) fn finish(mut self, cluster: &Cluster) -> Result<History> {
         Process::end_all(self.producers.iter_mut())?;
         let end = Instant::now() + READ_TIMEOUT;
@@ -192,7 +192,7 @@ impl Load {
     }
 }
 
-/// Whether the client has got something done.
+/// Returns whether the client has made progress.
 fn works(client: &Client) -> bool {
     client.events.iter().any(|(_, event)| {
         matches!(

@@ -1,4 +1,4 @@
-//! One client under test: a process that writes down what it does and sees.
+//! A client process that logs its operations and their results.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use anyhow::{Context, Result, bail, ensure};
 use super::{DELIVERY_TIMEOUT_MS, POLL_INTERVAL};
 use crate::history::{Client, Event};
 
-/// A client that ends by waiting for its last answers may take so long.
+/// Time for a client to flush and exit.
 const END_TIMEOUT: Duration = Duration::from_millis(DELIVERY_TIMEOUT_MS as u64 + 30_000);
 
 /// A driver that runs until its input ends, at the latest when this is dropped.
@@ -37,7 +37,7 @@ impl Process {
         Client::parse(&self.name, &text)
     }
 
-    /// The end of what it complained of.
+    /// Returns the tail of its stderr.
     pub(super) fn errors(&self) -> String {
         let path = self.folder.join(format!("{}.errors", self.name));
         let text = std::fs::read_to_string(path).unwrap_or_default();
@@ -45,7 +45,7 @@ impl Process {
         lines[lines.len().saturating_sub(5)..].join("\n")
     }
 
-    /// Fails if it ended by itself.
+    /// Fails if the process exited unexpectedly.
     pub(super) fn check_alive(&mut self) -> Result<()> {
         if let Some(status) = self.child.try_wait()? {
             bail!("{} exited unexpectedly ({status}): {}", self.name, self.errors());
@@ -53,7 +53,7 @@ impl Process {
         Ok(())
     }
 
-    /// Ends them all, and waits until they have.
+    /// Stops all processes and waits for them to exit.
     pub(super) fn end_all<'a>(all: impl Iterator<Item = &'a mut Self>) -> Result<()> {
         let mut ending = Vec::new();
         for process in all {
@@ -63,7 +63,7 @@ impl Process {
         ending.into_iter().try_for_each(Self::wait_for_end)
     }
 
-    /// Waits for the end of a client that reads everything once, and gives what it has read.
+    /// Waits for a one-shot reader to exit and returns its history.
     pub(super) fn read_to_end(mut self) -> Result<Client> {
         self.wait_for_end()?;
         let client = self.client()?;

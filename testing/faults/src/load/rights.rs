@@ -1,5 +1,5 @@
-//! The client that grants and revokes rights. It judges by itself, because only it can reach the
-//! brokers to log in.
+//! The client that grants and revokes permissions. It also verifies them, since only it can reach
+//! the brokers to authenticate.
 
 use anyhow::{Context, Result};
 
@@ -17,7 +17,7 @@ impl Load {
         Ok(())
     }
 
-    /// Ends it. Gives its summary, or fails with what it has found.
+    /// Stops the client and returns its summary, or its violations as an error.
     pub(crate) fn check_rights(&mut self) -> Result<String> {
         let mut process = self.administrator.take().context("no rights were granted")?;
         Process::end_all([&mut process].into_iter())?;

@@ -1,27 +1,27 @@
-//! What the clients are told, beyond where the brokers are. The report quotes it.
+//! Client settings, quoted in the report.
 
 use crate::driver::Part;
 
 /// Records a second of each producer.
 pub(super) const PER_SECOND: u32 = 100;
-/// Until clients give up a write; quoted in the report.
+/// Quoted in the report.
 pub(crate) const DELIVERY_TIMEOUT_MS: u32 = 60_000;
-/// Until clients give up a request, and ask elsewhere: a paused broker is noticed by nothing else.
+/// The only way for clients to detect a paused broker.
 pub(crate) const REQUEST_TIMEOUT_MS: u32 = 3_000;
 const SESSION_TIMEOUT_MS: u32 = 6_000;
 
-/// How carefully the clients write and read.
+/// The clients' delivery guarantees.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Care {
     /// acks=all, idempotent; transactions, of which only committed ones are read.
     Full,
-    /// The same without transactions, which an earlier release does not have: they are begun later.
+    /// Like `Full`, but defers transactions because the earlier release lacks them.
     TransactionsLater,
     /// Aborted transactions are read, too: a control.
     ReadUncommitted,
     /// acks=1: a control.
     OneAck,
-    /// acks=all, but sent again without a sequence: a control.
+    /// acks=all without idempotence: a negative control.
     NotIdempotent,
 }
 
@@ -35,7 +35,7 @@ impl Care {
         [format!("acks={acks}"), format!("enable.idempotence={idempotence}")]
     }
 
-    /// Who reads what is written in transactions; `None` where there are none.
+    /// Returns the reader of transactional output, if there is any.
     pub(super) fn follower(self) -> Option<Part> {
         match self {
             Self::Full => Some(Part::Follow),

@@ -1,4 +1,4 @@
-//! Wall clocks that jump. Monotonic time, by which the broker measures what is overdue, goes on.
+//! Wall clock jumps. The monotonic clock, which the broker uses for timeouts, is unaffected.
 
 use anyhow::Result;
 

@@ -12,14 +12,14 @@ use crate::copies::LATEST;
 use crate::disk::Kind;
 use crate::run::Run;
 
-/// The folder of a compaction under way, in that of the partition.
+/// Compaction's working directory inside the partition directory.
 const WORK: &str = "compacting";
 /// Until a compaction begins.
 const TIMEOUT: Duration = Duration::from_secs(60);
 const LOOK_INTERVAL: Duration = Duration::from_micros(200);
 /// How long a process may run on after SIGSTOP.
 const STOP_TIME: Duration = Duration::from_millis(2);
-/// A compaction is interrupted so long after it was seen, or before.
+/// Maximum delay between detecting a compaction and interrupting it.
 const LATEST_MS: u64 = 10;
 
 pub(super) const ALL: &[Scenario] = &[
@@ -80,7 +80,7 @@ fn stop_while_compacting(broker: &Broker, random: &mut fastrand::Rng) -> Result<
         if work.exists() {
             return Ok(());
         }
-        // It was done before.
+        // Compaction had already finished.
         broker.resume()?;
     }
     bail!("broker {} did not compact {LATEST} within {TIMEOUT:?}", broker.id)

@@ -1,4 +1,4 @@
-//! Runs that are broken on purpose: a checker that finds nothing in them is no checker.
+//! Negative controls: deliberately broken runs that the checker must detect.
 
 use std::fs;
 use std::path::Path;
@@ -11,7 +11,7 @@ use crate::cluster::TOPIC;
 use crate::load::Care;
 use crate::run::Run;
 
-/// So much is cut off each log.
+/// Bytes truncated from each log.
 const CUT_BYTES: u64 = 4096;
 
 pub(super) const ALL: &[Scenario] = &[

@@ -89,7 +89,7 @@ fn lost(run: &mut Run) -> Result<()> {
 
 fn stale(run: &mut Run) -> Result<()> {
     let leader = run.a_leader()?;
-    // Standing still, so that the copy is of one moment.
+    // Pause the broker for a consistent snapshot.
     run.cluster.brokers[leader].pause()?;
     let copied = run.cluster.brokers[leader].disk.copy();
     run.cluster.brokers[leader].resume()?;

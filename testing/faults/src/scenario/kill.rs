@@ -1,4 +1,4 @@
-//! SIGKILL: no broker gets a chance to put anything in order.
+//! Unclean shutdowns with SIGKILL.
 
 use anyhow::Result;
 
@@ -147,7 +147,7 @@ fn quorum(run: &mut Run) -> Result<()> {
     kill_for(run, &dead, 10)
 }
 
-/// All of them at once; some load after it.
+/// Kills the brokers simultaneously, then continues the workload.
 fn kill_for(run: &mut Run, brokers: &[usize], seconds: u64) -> Result<()> {
     for &id in brokers {
         run.cluster.brokers[id].kill()?;

@@ -1,6 +1,5 @@
-//! The scenarios, one file a family. Each is what happens to the brokers while the load runs;
-//! before it the cluster is whole and the load works, after it everything is put in order again
-//! ([`crate::run`]).
+//! Fault scenarios, one file per family. Each starts on a healthy cluster under load, which
+//! [`crate::run`] restores afterwards.
 
 mod clock;
 mod compaction;
@@ -20,15 +19,15 @@ use crate::disk::Kind;
 use crate::load::Care;
 use crate::run::Run;
 
-/// What happens, to which kind of cluster, and what its user sees of it.
+/// A fault, its cluster requirements and its expected effect.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Scenario {
     pub(crate) name: &'static str,
-    /// What is done, and what a user of the cluster sees of it. For the report.
+    /// Description of the fault and its user-visible effect, for the report.
     pub(crate) story: &'static str,
     pub(crate) least_brokers: usize,
     pub(crate) disk: Kind,
-    /// Whether brokers have a wall clock of their own.
+    /// Whether brokers have adjustable wall clocks.
     pub(crate) own_clock: bool,
     /// Whether brokers have an authorizer and a listener for logins.
     pub(crate) logins: bool,
@@ -37,15 +36,15 @@ pub(crate) struct Scenario {
     pub(crate) care: Care,
     /// Part of the short set.
     pub(crate) short: bool,
-    /// Whether writes that are given up after all retries make it bad.
+    /// Whether a write that exhausts its retries fails the run.
     pub(crate) fails_no_write: bool,
-    /// A control: what the checker has to find.
+    /// The violation expected of a negative control.
     pub(crate) breaks: Option<Rule>,
     pub(crate) act: fn(&mut Run) -> Result<()>,
 }
 
 impl Scenario {
-    /// On any number of brokers, with everything as users have it.
+    /// Creates a scenario with default settings, for any cluster size.
     const fn new(name: &'static str, act: fn(&mut Run) -> Result<()>, story: &'static str) -> Self {
         Self {
             name,
@@ -88,7 +87,7 @@ impl Scenario {
     }
 }
 
-/// All that must lose nothing.
+/// Returns the scenarios that must lose no data.
 pub(crate) fn all() -> Vec<Scenario> {
     let families = [
         kill::ALL,
@@ -127,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn controls_say_what_they_break_and_nothing_else_does() {
+    fn only_controls_expect_a_violation() {
         assert!(all().iter().all(|scenario| scenario.breaks.is_none()));
         assert!(controls().iter().all(|scenario| scenario.breaks.is_some()));
     }

@@ -1,5 +1,4 @@
-//! Networks that fall apart. Brokers stop hearing one another; clients still reach all of them,
-//! unless said otherwise.
+//! Network partitions between brokers. Clients still reach all brokers unless noted.
 
 use anyhow::Result;
 

@@ -1,5 +1,4 @@
-//! SIGSTOP and SIGCONT: a process that holds its connections and does nothing, and then goes on as
-//! if no time had passed.
+//! Process pauses with SIGSTOP and SIGCONT, during which connections stay open.
 
 use anyhow::Result;
 

@@ -1,4 +1,4 @@
-//! SIGTERM: brokers that are asked to end, as a rolling update does.
+//! Graceful restarts with SIGTERM, as in a rolling update.
 
 use anyhow::Result;
 

@@ -1,4 +1,4 @@
-//! Rolling restarts from an earlier release to this one, back, and to this one for good.
+//! Rolling upgrade, downgrade and final upgrade.
 
 use anyhow::{Context, Result};
 
@@ -27,7 +27,7 @@ fn upgrade(run: &mut Run) -> Result<()> {
     let older = run.older.clone().context("an upgrade needs an earlier release")?;
     restart_all(run, Some(&newer))?;
     restart_all(run, Some(&older))?;
-    // What this release has compacted can be read from the earlier one.
+    // The earlier release must read logs compacted by this one.
     run.read_latest()?;
     restart_all(run, Some(&newer))?;
     run.cluster.finalize(FEATURES)?;

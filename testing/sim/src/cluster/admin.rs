@@ -1,17 +1,15 @@
 //! [`Admin`]: creates topics, writes numbers into the metadata, puts voters with new disks in again.
 //!
-//! What administrators change while the cluster runs: where partitions are, who leads them, which
-//! brokers there are.
+//! Administrative changes: reassignments, elections and broker membership.
 //!
-//! `min.insync.replicas`, which people change while the cluster runs.
+//! Runtime changes of `min.insync.replicas`.
 //!
-//! An administrator who deletes a topic and makes it anew, under the same name, while it is written
-//! and read.
+//! An administrator that deletes and recreates a topic while it is in use.
 //!
-//! Who shall vote in the metadata quorum, and the administrator who brings that about, one voter
-//! after another.
+//! The desired voter set of the metadata quorum, which the administrator reconciles one voter at a
+//! time.
 //!
-//! Configs of groups with the new protocol, which people change while these work.
+//! Dynamic configs of new-protocol groups.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -35,14 +33,14 @@ use super::world::World;
 use super::{APP_PARTITIONS, CHURN_PARTITIONS, CHURN_TOPIC, DATA_TOPIC, OFFSETS_TOPIC};
 
 pub(super) const MIN_ISR_KEY: &str = "min.insync.replicas";
-/// Brokers are started anew one after another, this far apart.
+/// Interval between broker restarts in a rolling restart.
 const ROLL_MS: u64 = 900;
 /// The shortest session that a group is given.
 pub(super) const SHORTEST_SESSION_MS: u64 = 900;
 const SESSION: &str = "consumer.session.timeout.ms";
 const INTERVAL: &str = "consumer.assignment.interval.ms";
 
-/// Somebody who administers.
+/// A simulated administrator.
 #[derive(Debug, Default)]
 pub(super) struct Admin {
     next_id: u64,
@@ -63,16 +61,15 @@ impl Admin {
     }
 }
 
-/// What a broker takes for a topic's minimum: the topic's own, else the cluster's, else what it was
-/// started with.
+/// Returns the effective minimum: the topic config, else the cluster default, else the static
+/// config.
 pub(super) fn min_isr_of(image: &MetadataImage, topic: &TopicImage, started_with: usize) -> usize {
     let cluster = || image.configs(&ConfigResource::Broker(None))?.get(MIN_ISR_KEY);
     let set = topic.configs.get(MIN_ISR_KEY).or_else(cluster);
     set.and_then(|value| value.parse().ok()).unwrap_or(started_with).max(1)
 }
 
-/// The configs of all groups, and what single ones have instead, as `broker::group::settings` has
-/// it.
+/// Returns defaults and per-group overrides, mirroring `broker::group::settings`.
 pub(super) fn configs(image: &MetadataImage, migration: Migration) -> Arc<ConsumerConfigs> {
     let all = ConsumerSettings {
         session_timeout_ms: 1_200,
@@ -111,7 +108,7 @@ pub(super) fn streams_configs() -> Arc<StreamsConfigs> {
 }
 
 impl World {
-    /// Asks the controller, or anybody.
+    /// Sends a call to the controller or a random node.
     pub(super) fn ask(&mut self, call: Call) -> u64 {
         self.admin.next_id += 1;
         let id = self.admin.next_id;
@@ -166,8 +163,7 @@ impl World {
         self.repair_voters()
     }
 
-    /// Has the oldest records of a partition deleted, or all that are committed, or (which is
-    /// refused) more than that.
+    /// Deletes a partition's oldest records, all committed ones, or more (which is rejected).
     fn delete_some(&mut self) {
         let index = self.random.i32(0..self.plan.data_partitions);
         let Some(topic) = self.checker.metadata.newest().and_then(|image| image.topic(DATA_TOPIC))
@@ -213,14 +209,14 @@ impl World {
         let topics = topics.collect();
         let min_isr = self.plan.topics_say_min_isr.then_some(self.plan.min_isr);
         let any_leader = self.plan.takes_any_leader();
-        // Brokers must be there to be given replicas.
+        // Replicas can only be assigned to live brokers.
         let newest = self.checker.metadata.newest();
         if newest.is_some_and(|image| self.brokers().iter().all(|id| image.broker(*id).is_some())) {
             self.ask(Call::CreateTopics { topics, min_isr, any_leader });
         }
     }
 
-    /// Others are given what these lead.
+    /// Moves leadership away from `brokers`.
     pub(super) fn drain(&mut self, brokers: Vec<i32>) {
         if !self.healed {
             self.ask(Call::Drain(brokers));
@@ -232,12 +228,12 @@ impl World {
         (0..self.machines.len() as i32).filter(|id| *id != machine as i32).collect()
     }
 
-    /// All brokers that are not gone for good.
+    /// Returns the brokers that are not permanently lost.
     pub(super) fn brokers(&self) -> Vec<i32> {
         (0..self.plan.machines).filter(|id| !self.is_gone(*id)).map(|id| id as i32).collect()
     }
 
-    /// Others are given what a machine had that is gone for good, one partition after another.
+    /// Reassigns a permanently lost machine's partitions, one at a time.
     pub(super) fn evacuate(&mut self) {
         let Some(gone) = self.absent.filter(|machine| self.is_gone(*machine)) else { return };
         let Some(image) = self.checker.metadata.newest() else { return };
@@ -265,7 +261,7 @@ impl World {
         }
     }
 
-    /// A partition shall be elsewhere, or not after all.
+    /// Starts or cancels a reassignment.
     pub(super) fn reassign(&mut self) {
         let (topic, partition) = self.any_partition();
         let mut all: Vec<i32> = (0..self.plan.machines as i32).collect();
@@ -286,7 +282,7 @@ impl World {
         self.ask(call);
     }
 
-    /// Somebody would rather have any leader than all records.
+    /// Requests an unclean leader election.
     pub(super) fn elect_uncleanly(&mut self) {
         let newest = self.checker.metadata.newest().filter(|_| self.plan.unclean);
         let Some(topic) = newest.and_then(|image| image.topic(DATA_TOPIC)) else { return };
@@ -298,8 +294,8 @@ impl World {
         self.ask(Call::Elect { partitions, unclean: true });
     }
 
-    /// A partition was in sync on one disk alone, which was lost before anything was committed:
-    /// whoever leads now, nothing is missing.
+    /// Elects any leader for a partition that lost its only in-sync disk before committing
+    /// anything.
     pub(super) fn elect_where_nothing_was(&mut self) {
         let Some(image) = self.checker.metadata.newest() else { return };
         let partitions = image.topics().iter().flat_map(|topic| {
@@ -317,8 +313,7 @@ impl World {
         self.ask(Call::Elect { partitions: vec![(topic, key.1)], unclean: true });
     }
 
-    /// A broker is taken for gone for good, and it comes back: with its disk, or as another machine
-    /// under the same id.
+    /// Unregisters a broker, which then returns with its old disk or a new one.
     pub(super) fn unregister(&mut self, victim: usize) {
         if !self.is_spare(victim) {
             return;
@@ -334,7 +329,7 @@ impl World {
         self.and_others(victim);
     }
 
-    /// The administrator's request goes out, unless everything is healed.
+    /// Sends the request unless the cluster has been healed.
     pub(super) fn unregister_now(&mut self, victim: usize) {
         if !self.healed {
             self.say(|| format!("{victim} shall be unregistered"));
@@ -346,8 +341,7 @@ impl World {
         }
     }
 
-    /// Somebody lowers or raises it: of a topic, of the cluster, or in the files that brokers read
-    /// when they start.
+    /// Changes the minimum for a topic, for the cluster, or in the static broker config.
     pub(super) fn change_minimum(&mut self) {
         let most = self.plan.replication_factor;
         let minimum = self.random.usize(self.plan.least_min_isr.min(most)..=most);
@@ -361,7 +355,7 @@ impl World {
         self.set_minimum(resource, (!unset).then_some(minimum));
     }
 
-    /// The data's minimum, while faults go on.
+    /// Sets the data topic's minimum during the fault phase.
     pub(super) fn data_minimum(&mut self, minimum: usize) {
         if !self.healed {
             self.set_minimum(ConfigResource::Topic(DATA_TOPIC.to_owned()), Some(minimum));
@@ -384,8 +378,8 @@ impl World {
         }
     }
 
-    /// When everything is healed topics have the minimum again that they began with: who is gone
-    /// for good is not waited for.
+    /// Restores the initial minimum after healing, so that permanently lost brokers do not block
+    /// writes.
     pub(super) fn restore_minimum(&mut self) {
         let Some(image) = self.checker.metadata.newest() else { return };
         let minimum = self.plan.min_isr;
@@ -398,7 +392,7 @@ impl World {
         }
     }
 
-    /// The topic goes; at once, or before long, there is another one of its name.
+    /// Deletes the topic, which is recreated immediately or soon after.
     pub(super) fn delete_topic(&mut self) {
         let newest = self.checker.metadata.newest();
         if !self.plan.churns || newest.is_none_or(|image| image.topic(CHURN_TOPIC).is_none()) {
@@ -410,8 +404,8 @@ impl World {
         }
     }
 
-    /// Whether a partition was made where nobody but one was there, which was lost at that moment:
-    /// nobody may lead it any more, and nothing was ever in it. All that helps is another topic.
+    /// Returns whether an empty partition lost its only live replica just after creation. It can
+    /// never elect a leader, so the topic must be recreated.
     pub(super) fn is_lost_empty(&self) -> bool {
         let newest = self.checker.metadata.newest();
         let topic = newest.and_then(|image| image.topic(CHURN_TOPIC));
@@ -424,8 +418,7 @@ impl World {
         })
     }
 
-    /// The topic is given one more partition, where the controller likes, or where the
-    /// administrator does.
+    /// Adds a partition, with automatic or manual replica assignment.
     pub(super) fn add_partition(&mut self) {
         let newest = self.checker.metadata.newest();
         let topic = newest.and_then(|image| image.topic(CHURN_TOPIC));
@@ -441,8 +434,8 @@ impl World {
         self.ask(Call::AddPartitions(MorePartitions { topic, count: have + 1, assignments }));
     }
 
-    /// Topics that a leader asks the newest controller about, and whose deletion is committed. (One
-    /// that others have deposed may still say what has not changed.)
+    /// Returns the topics in a request to the newest controller whose deletion is committed. A
+    /// deposed controller may still report unchanged state.
     pub(super) fn gone_topics(&self, controller: usize, call: &Call) -> Vec<Uuid> {
         let Call::Alter { changes, .. } = call else { return Vec::new() };
         if self.controller() != Some(controller) {
@@ -453,7 +446,7 @@ impl World {
         ids.filter(|id| image.topic_by_id(id).is_none()).collect()
     }
 
-    /// Whether a machine votes, or shall.
+    /// Returns whether a machine is a current or desired voter.
     pub(super) fn votes(&self, machine: usize) -> bool {
         machine < self.plan.controllers
     }
@@ -462,16 +455,15 @@ impl World {
         self.voters.iter().map(|machine| self.machines[*machine].replica())
     }
 
-    /// Whether all machines that should vote do, and that is committed, as far as every leader
-    /// knows, and nobody is about to change it.
+    /// Returns whether every leader has the desired voter set committed and no change is pending.
     pub(super) fn voters_are_whole(&self) -> bool {
         let active = self.machines.iter().filter_map(|machine| machine.process.as_ref());
         let mut active = active.map(|process| &process.quorum).filter(|node| node.is_active());
         self.controller().is_some()
             && Arc::strong_count(&self.voter_requests) == 1
             && active.all(|node| {
-                // What is not committed may go with the leader's disk, and until then the voters
-                // that it names decide.
+                // An uncommitted voter set is already in effect, but may be lost with the leader's
+                // disk.
                 node.committed_voters().is_some_and(|voters| {
                     voters == node.voters()
                         && self.wanted_voters().all(|voter| voters.contains(voter))
@@ -480,7 +472,7 @@ impl World {
             })
     }
 
-    /// Brings the voters one step nearer to what they should be.
+    /// Moves the voter set one step toward the desired set.
     pub(super) fn repair_voters(&mut self) -> Result<(), String> {
         let Some(leader) = self.controller() else { return Ok(()) };
         if self.voters_are_whole() {
@@ -492,7 +484,7 @@ impl World {
         let is_wanted = |of: &Voter| {
             self.wanted_voters().any(|wanted| wanted.id == of.id && voters.contains(wanted))
         };
-        // One whose disk is lost goes first: without the others there may be no majority.
+        // Remove voters with lost disks first: the others may be needed for a majority.
         let has_disk = |of: &Voter| self.machines[of.id as usize].replica() == *of;
         let old = voters.iter().filter(|of| !is_wanted(of)).min_by_key(has_disk);
         match (old, missing) {
@@ -512,9 +504,8 @@ impl World {
         self.hand_in(leader, vec![Input::ChangeVoters { change, done }])
     }
 
-    /// One voter is replaced by another node for good; or the administrator asks for something that
-    /// leaves a quorum without a majority: for a node that never votes, or to remove a voter that
-    /// is needed.
+    /// Permanently replaces a voter, or requests a change that would lose the majority: adding a
+    /// node that never votes, or removing a required voter.
     pub(super) fn change_voters(&mut self) -> Result<(), String> {
         let spare = (0..self.plan.controllers).find(|machine| !self.voters.contains(machine));
         match spare {
@@ -528,7 +519,8 @@ impl World {
         }
     }
 
-    /// What no quorum should agree to. (If one does without harm, that is put right before long.)
+    /// Requests a change that the quorum should reject. A harmless accepted change is soon
+    /// reverted.
     pub(super) fn ask_for_wrong_voters(&mut self) -> Result<(), String> {
         let Some(leader) = self.controller() else { return Ok(()) };
         let brokers = self.plan.controllers..self.plan.machines;
@@ -546,8 +538,8 @@ impl World {
         self.ask_for_voters(leader, VoterChange::Remove(voter))
     }
 
-    /// A machine never comes back: somebody else votes in its place, if there is anybody. In a
-    /// hurry the administrator may ask for the wrong one to be removed first.
+    /// Permanently loses a machine and replaces it as a voter if possible. The administrator may
+    /// first try to remove the wrong voter.
     pub(super) fn loses_permanently(&mut self, machine: usize) {
         self.say(|| format!("{machine} is permanently lost"));
         self.lose_messages_of(machine);
@@ -560,8 +552,7 @@ impl World {
         }
     }
 
-    /// Somebody sets how long a group waits for its members, or for more changes, or takes that
-    /// back.
+    /// Sets or clears a group's timing overrides.
     pub(super) fn change_group(&mut self, group: usize) {
         let draw = self.random.usize(..4);
         let (key, value) = match draw {

@@ -1,16 +1,14 @@
-//! From a committed image to what a broker does, as `broker::cluster::metadata` and
-//! `broker::partition::registry` do it.
+//! Applies committed metadata, mirroring `broker::cluster::metadata` and
+//! `broker::partition::registry`.
 //!
-//! Logs that a broker opens, and what becomes of those that it cannot.
+//! Opening logs and handling open failures.
 //!
-//! Replicas that a broker cannot serve, and that others may count on, as `broker::partition::lost`
-//! has it: logs that are gone, or cannot be opened or read. They withdraw: they propose the in-sync
-//! replicas without themselves.
+//! Replicas with missing or unreadable logs, modelled on `broker::partition::lost`. They withdraw
+//! by proposing an ISR without themselves.
 //!
-//! Replicas and folders that are not a broker's any more, as `broker::partition::registry` removes
-//! them.
+//! Removal of unassigned replicas and directories, mirroring `broker::partition::registry`.
 //!
-//! What begins when a replica leads or follows.
+//! Leader and follower transitions.
 
 use std::sync::Arc;
 
@@ -33,9 +31,9 @@ use super::replication::Throttle;
 use super::world::World;
 use super::{MAX_LAG_MS, Mistake, OFFSETS_TOPIC, admin};
 
-/// The id of all topics, for who mistakes names for topics.
+/// The id of all topics under the planted bug that identifies topics by name.
 pub(super) const BY_NAME: &str = "any";
-/// Longest wait for an answer, a change of controller included.
+/// Request timeout, allowing for controller failover.
 const TIMEOUT_MS: u64 = 2_000;
 
 pub(super) fn assignment(partition: &PartitionImage) -> Assignment {
@@ -90,7 +88,7 @@ fn reports_loss(partition: &PartitionImage, id: i32) -> bool {
     partition.replicas.len() > 1 && (counts_on(partition, id) || !is_known)
 }
 
-/// Whether the replica leads, or may be elected for what it holds.
+/// Returns whether the replica is the leader or is eligible for a clean election.
 fn counts_on(partition: &PartitionImage, id: i32) -> bool {
     let lists = [&partition.isr, &partition.elr, &partition.last_known_elr];
     partition.leader == id || lists.iter().any(|ids| ids.contains(&id))
@@ -116,14 +114,13 @@ fn folder(topic: &str, key: Key, topic_id: String) -> Folder {
     Folder { topic: topic.to_owned(), partition: key.1, topic_id: Some(topic_id) }
 }
 
-/// The broker only notes errors of single folders. Here the disk is as it should be, or the process
-/// ends.
+/// The broker only logs per-directory errors. In the simulation they stop the process.
 fn worst(errors: Vec<DiskError>) -> Result<(), DiskError> {
     errors.into_iter().find(|error| !error.is_transient()).map_or(Ok(()), Err)
 }
 
 impl World {
-    /// Acts by the newest image.
+    /// Applies the latest image.
     pub(super) fn apply(&mut self, machine: usize) -> Result<(), String> {
         let early = self.has(Mistake::OpensBeforeRegistered);
         let noted = self.has(Mistake::EpochNotedUnflushed);
@@ -190,7 +187,7 @@ impl World {
         Ok(())
     }
 
-    /// The mistake of taking no notice of partitions that are added to a topic that is known.
+    /// Planted bug: ignores partitions added to a known topic.
     fn overlooks(&mut self, machine: usize, key: Key) -> bool {
         let mistaken = self.has(Mistake::AddedPartitionsIgnored);
         let Some(process) = self.process(machine).filter(|_| mistaken) else { return false };
@@ -201,7 +198,7 @@ impl World {
         process.unnoticed.contains(&key)
     }
 
-    /// Makes one partition what the image says.
+    /// Reconciles one partition with the image.
     fn host(
         &mut self,
         machine: usize,
@@ -217,7 +214,7 @@ impl World {
         }
         if let Some(hosted) = process.partitions.get_mut(&key) {
             if same && *hosted.replica.rules() == rules {
-                // Nobody is woken by what does not concern it.
+                // Unrelated changes must not wake waiters.
                 return Ok(());
             }
             let configured = hosted.replica.set_rules(rules);
@@ -257,7 +254,7 @@ impl World {
         }
     }
 
-    /// Opens a partition's log, unless it is known that it cannot be. Returns whether it is open.
+    /// Opens a partition's log unless it is known to be offline. Returns whether it is open.
     pub(super) fn open_partition(
         &mut self,
         machine: usize,
@@ -335,7 +332,7 @@ impl World {
         process.offline.insert(key, offline);
         if offline == Offline::MayOpen {
             process.log_dir.put_aside(topic, key.1, None)?;
-            // What the disk cannot read is out of the way.
+            // The unreadable data has been moved aside.
             self.machines[machine].disk.fail_reads_in(None);
             self.task(machine, 1, Task::Apply);
         }
@@ -346,7 +343,7 @@ impl World {
     fn log_config(&self, topic: &str) -> LogConfig {
         let is_internal = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].contains(&topic);
         LogConfig {
-            // What a coordinator writes at once must fit.
+            // A coordinator's largest write must fit in a segment.
             segment_bytes: self.plan.segment_bytes.max(if is_internal { 1_200 } else { 0 }),
             index_interval_bytes: 100,
             delete: !is_internal,
@@ -356,7 +353,7 @@ impl World {
         }
     }
 
-    /// Whether the log of a replica is gone and the controller does not know.
+    /// Returns whether a replica has lost its log without the controller knowing.
     pub(super) fn has_lost(
         &mut self,
         machine: usize,
@@ -381,10 +378,11 @@ impl World {
         lost
     }
 
-    /// Says which replicas of this broker nobody may count on. The metadata shows what became of
-    /// it; what is refused is said again.
+    /// Reports this broker's unusable replicas. The outcome appears in the metadata, and rejected
+    /// requests are retried.
     pub(super) fn withdraw(&mut self, machine: usize) {
-        // Its reads fail because it is dead, though the simulation ends it only at its next write.
+        // Reads fail because the machine has crashed, though the simulation kills it only at its
+        // next write.
         if self.machines[machine].disk.has_stopped() {
             return;
         }
@@ -402,8 +400,8 @@ impl World {
         self.call(machine, call, Purpose::Withdrawal, TIMEOUT_MS);
     }
 
-    /// Puts the folders aside that a process has found and no topic of `image` claims, as
-    /// `broker::partition::housekeeping` does.
+    /// Moves aside directories that no topic in `image` claims, mirroring
+    /// `broker::partition::housekeeping`.
     pub(super) fn put_strays_aside(
         &mut self,
         machine: usize,
@@ -431,8 +429,8 @@ impl World {
         Ok(())
     }
 
-    /// Replicas that are not this node's any more end, and their folders go: first of all, because
-    /// others may take their names.
+    /// Removes unassigned replicas and their directories. Runs first because their names may be
+    /// reused.
     pub(super) fn remove_what_leaves(
         &mut self,
         machine: usize,
@@ -453,7 +451,7 @@ impl World {
             }
         }
         for (key, hosted) in &mut leaves {
-            // Who waits is told below.
+            // Waiters are notified below.
             let _: Changed = hosted.replica.remove();
             let name = image.topic(&hosted.topic).filter(|_| by_name);
             let topic_id = name.map_or(key.0, |topic| topic.id).to_string();
@@ -474,7 +472,7 @@ impl World {
         Ok(())
     }
 
-    /// Coordinators forget what was committed for topics that are gone since the last image.
+    /// Drops the offsets of topics deleted since the last image.
     pub(super) fn forget_deleted(&mut self, machine: usize, image: &MetadataImage) {
         let Some(process) = self.process(machine) else { return };
         let before = process.applied.topics().iter();
@@ -486,8 +484,7 @@ impl World {
         }
     }
 
-    /// What begins with a role: fetching, or the groups of a partition; and the checks of a new
-    /// leader.
+    /// Starts the fetcher or coordinator for a new role, and checks a new leader.
     pub(super) fn role_taken(&mut self, machine: usize, key: Key) {
         let migration = self.plan.migration();
         let Some(process) = self.process(machine) else { return };
@@ -524,7 +521,7 @@ impl World {
         }
     }
 
-    /// What others have committed is known before groups are served.
+    /// Loads committed state before serving groups.
     pub(super) fn load_coordinator(&mut self, machine: usize, key: Key) -> Result<(), String> {
         let skips = self.has(Mistake::CoordinatorServesUnloaded);
         let hasty = self.has(Mistake::CoordinatorServesUncommitted);
@@ -537,7 +534,7 @@ impl World {
         let (start, end) = (log.start_offset(), log.end_offset());
         let leads = hosted.replica.is_leader();
         if leads && hosted.replica.high_watermark().offset < end && !(skips || hasty) {
-            // What nobody has committed may be lost again.
+            // Uncommitted records may still be lost.
             self.task(machine, 5, Task::Load(key));
             return self.show_committed(machine, key);
         }

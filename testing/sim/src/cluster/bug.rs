@@ -1,23 +1,23 @@
-//! [`Bug`]: mistakes on purpose, each of which the simulation must find.
+//! [`Bug`]: planted bugs that the simulation must detect.
 
 use super::Scenario;
 use super::mistake::Mistake;
 
-/// A mistake on purpose.
+/// A deliberately planted bug.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bug {
-    /// Of a partition's replica.
+    /// A bug in a partition replica.
     Replica(replica::Planted),
-    /// Of the controller.
+    /// A bug in the controller.
     Controller(quorum::controller::Planted),
-    /// Of the metadata quorum.
+    /// A bug in the metadata quorum.
     Quorum(quorum::raft::Planted),
-    /// Of a broker around them.
+    /// A bug in the surrounding broker code.
     Broker(Mistake),
 }
 
 impl Bug {
-    /// All of them.
+    /// Returns all bugs.
     pub fn all() -> Vec<Bug> {
         let replica = replica::Planted::ALL.into_iter().map(Bug::Replica);
         let controller = quorum::controller::Planted::ALL.into_iter().map(Bug::Controller);
@@ -29,7 +29,7 @@ impl Bug {
         replica.chain(controller).chain(quorum.map(Bug::Quorum)).chain(broker).collect()
     }
 
-    /// As the command line calls it.
+    /// Returns the command-line name.
     pub fn name(self) -> String {
         match self {
             Bug::Replica(bug) => format!("replica-{bug:?}"),
@@ -39,7 +39,7 @@ impl Bug {
         }
     }
 
-    /// Where it is looked for first.
+    /// Returns the scenario to try first.
     pub fn scenario(self) -> Scenario {
         use quorum::controller::Planted as C;
         use replica::Planted as R;
@@ -126,7 +126,7 @@ impl Bug {
         }
     }
 
-    /// Whether it takes hundreds of seeds: several things must meet.
+    /// Returns whether detection takes hundreds of seeds.
     pub fn is_rare(self) -> bool {
         use replica::Planted as R;
         matches!(

@@ -1,9 +1,9 @@
-//! [`Checker`]: what must never happen.
+//! [`Checker`]: checks the safety invariants.
 //!
-//! Who may lead next has all that is committed: checked when it is committed, when the metadata
-//! changes, and when a log is opened, so that no election has to show what is missing.
+//! Checks that every eligible leader has all committed records. Runs on commit, metadata change and
+//! log open, so detection needs no election.
 //!
-//! [`TopicChecker`]: a topic that is made anew has nothing of the one before, and what was before is not taken for it.
+//! [`TopicChecker`]: a recreated topic inherits nothing from its predecessor.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,12 +27,12 @@ use super::{CHURN_TOPIC, Mistake};
 use crate::metadata_check::MetadataChecker;
 use crate::quorum::check::Checker as Notes;
 
-/// What the run has shown so far.
+/// Tracks the run's history and checks its invariants.
 #[derive(Debug, Default)]
 pub(super) struct Checker {
-    /// Metadata is one history.
+    /// Checks that metadata has a single history.
     pub(super) metadata: MetadataChecker,
-    /// Numbers in the metadata are there for ever once they are acknowledged.
+    /// Checks that acknowledged metadata writes are never lost.
     pub(super) notes: Notes,
     pub(super) groups: GroupChecker,
     pub(super) topics: TopicChecker,
@@ -41,12 +41,12 @@ pub(super) struct Checker {
     partitions: BTreeMap<Key, History>,
     producer_ids: BTreeSet<i64>,
     acknowledged: u32,
-    /// The first broken promise, where no answer could carry it.
+    /// The first violation that could not be returned as an error.
     pub(super) violation: Option<String>,
 }
 
 impl Checker {
-    /// Something has happened to a replica.
+    /// Checks a replica after a change.
     pub(super) fn looked_at(&mut self, machine: usize, key: Key, hosted: &Hosted) {
         let checked = self.look(machine, key, hosted);
         self.note(checked);
@@ -102,7 +102,7 @@ impl Checker {
         Ok(())
     }
 
-    /// A machine begins to lead: it has all that was committed under leaders before it.
+    /// Checks that a new leader has all records committed by its predecessors.
     pub(super) fn leads(&mut self, machine: usize, key: Key, hosted: &Hosted) {
         let epoch = hosted.replica.assignment().leader_epoch;
         let of = self.partitions.entry(key).or_default();
@@ -118,7 +118,7 @@ impl Checker {
         self.looked_at(machine, key, hosted);
     }
 
-    /// A compacted segment has taken its place in a log.
+    /// Checks a log after a compacted segment is swapped in.
     pub(super) fn compacted(&mut self, machine: usize, key: Key, hosted: &Hosted) {
         let Some(of) = self.partitions.get(&key) else { return };
         let (log, mark) = (hosted.replica.log(), hosted.replica.high_watermark().offset);
@@ -128,24 +128,24 @@ impl Checker {
         self.note(kept.map_err(|e| format!("{machine}, {}-{}: {e}", hosted.topic, key.1)));
     }
 
-    /// A replica has all that was ever committed.
+    /// Checks that a replica has all committed records.
     pub(super) fn has_all(&self, key: Key, hosted: &Hosted) -> Result<(), String> {
         self.partitions.get(&key).map_or(Ok(()), |of| of.is_in(hosted, i32::MAX))
     }
 
-    /// How far a partition is committed.
+    /// Returns a partition's committed end offset.
     pub(super) fn end_of(&self, key: Key) -> i64 {
         self.partitions.get(&key).map_or(0, |of| of.end)
     }
 
-    /// A producer is told that its batch is committed.
+    /// Checks a batch acknowledged to a producer.
     pub(super) fn acknowledge(&mut self, key: Key, base: i64, crc: u32) -> Result<(), String> {
         self.acknowledged += 1;
         let has = self.partitions.entry(key).or_default().has(base, crc);
         has.map_err(|e| format!("{base} of {} is acknowledged, and {e}", key.1))
     }
 
-    /// A consumer is given a batch.
+    /// Checks a batch returned to a consumer.
     pub(super) fn read(&self, key: Key, header: &BatchHeader) -> Result<(), String> {
         let base = header.base_offset;
         let has =
@@ -153,7 +153,7 @@ impl Checker {
         has.map_err(|e| format!("{base} of {} is read, and {e}", key.1))
     }
 
-    /// A leader tells how far records are committed: not less than its predecessors did.
+    /// Checks that a reported high watermark does not regress across leaders.
     pub(super) fn told_end(&self, key: Key, epoch: i32, end: i64) -> Result<(), String> {
         let before = self.partitions.get(&key).map_or(0, |of| of.committed_before(epoch));
         if before <= end {
@@ -165,7 +165,7 @@ impl Checker {
         ))
     }
 
-    /// Whether nobody has led a partition since this epoch, and nothing of it was lost.
+    /// Returns whether `epoch` is the latest leader epoch and no records were lost.
     pub(super) fn is_newest(&self, key: &Key, epoch: i32) -> bool {
         let of = self.partitions.get(key);
         of.is_some_and(|of| !of.has_lost() && of.epochs.keys().all(|other| *other <= epoch))
@@ -181,14 +181,14 @@ impl Checker {
         self.partitions.get(key)?.next_sequence(producer)
     }
 
-    /// A member is told that an offset is committed.
+    /// Records an acknowledged offset commit.
     pub(super) fn offset_told(&mut self, key: Key, offset: Offset) {
         let of = self.partitions.entry(key).or_default();
         let epoch = of.epochs.last_key_value().map_or(0, |(epoch, _)| *epoch);
         of.offsets.insert((offset, epoch));
     }
 
-    /// An offset is committed that a coordinator took at a time, from a member of a generation.
+    /// Checks a committed offset against the generation in which it was accepted.
     pub(super) fn offset_taken(&mut self, epoch: i32, taken: &Taken) {
         self.groups.positions.acknowledge(epoch, taken);
         let checked = self.groups.commits(taken.group, taken.generation, taken.at);
@@ -200,7 +200,7 @@ impl Checker {
         self.acknowledged += 1;
     }
 
-    /// A coordinator begins to serve: it knows what was told under coordinators before it.
+    /// Checks that a new coordinator has loaded all previously acknowledged offsets.
     pub(super) fn coordinator_loaded(
         &self,
         key: Key,
@@ -219,7 +219,7 @@ impl Checker {
         }
     }
 
-    /// A producer is given an id.
+    /// Checks an allocated producer id.
     pub(super) fn producer_id_given(&mut self, id: i64) -> Result<(), String> {
         if self.producer_ids.insert(id) {
             return Ok(());
@@ -227,7 +227,7 @@ impl Checker {
         Err(format!("producer id {id} is given to two producers"))
     }
 
-    /// Leaders that there were, of all partitions.
+    /// Counts leader elections across all partitions.
     pub(super) fn elections(&self) -> u32 {
         self.partitions.values().map(|of| of.epochs.len() as u32).sum()
     }
@@ -237,7 +237,7 @@ impl Checker {
     }
 }
 
-/// Where the logs of a process ended that is over.
+/// Log end offsets of a stopped process.
 pub(super) type Ends = BTreeMap<Key, i64>;
 
 /// The machines that may lead next without a loss.
@@ -246,22 +246,21 @@ fn may_lead(partition: &PartitionImage) -> impl Iterator<Item = usize> {
     all.filter_map(|id| usize::try_from(*id).ok())
 }
 
-/// What the run has shown so far of the topic that comes and goes.
+/// History of the churn topic.
 #[derive(Debug, Default)]
 pub(super) struct TopicChecker {
-    /// All that have had its name, with the partitions that each has had.
+    /// Partition count of every topic that has had this name.
     ids: BTreeMap<Uuid, usize>,
-    /// The offset of the newest image that was looked at.
+    /// Offset of the newest image checked.
     seen: u64,
-    /// Partitions that topics were given after they were made.
+    /// Partitions added after topic creation.
     pub(super) added: u32,
-    /// CRCs of the batches that leaders have ever taken for each partition.
+    /// CRCs of all batches that leaders have accepted, by partition.
     written: BTreeMap<Key, BTreeSet<u32>>,
     violation: Option<String>,
 }
 
 impl TopicChecker {
-    /// Metadata is committed.
     pub(super) fn published(&mut self, image: &MetadataImage) -> Result<(), String> {
         if image.offset() <= self.seen {
             return Ok(());
@@ -277,7 +276,7 @@ impl TopicChecker {
         Ok(())
     }
 
-    /// How many were deleted at least.
+    /// Returns a lower bound on the number of deleted topics.
     pub(super) fn deleted(&self) -> u32 {
         (self.ids.len() as u32).saturating_sub(1)
     }
@@ -286,7 +285,7 @@ impl TopicChecker {
         self.ids.contains_key(&key.0)
     }
 
-    /// A leader takes a batch; whether it knows the topic as one that is there.
+    /// Records a batch accepted by a leader. `known` is whether the topic exists in its metadata.
     pub(super) fn written(&mut self, machine: usize, key: Key, batch: &Bytes, known: bool) {
         if !known {
             let what = format!("{machine} takes records for {key:?}, which it knows to be deleted");
@@ -297,7 +296,7 @@ impl TopicChecker {
         }
     }
 
-    /// A replica holds nothing that was not written to this very topic.
+    /// Checks that a replica holds only batches written to this topic id.
     pub(super) fn holds_its_own(
         &self,
         machine: usize,
@@ -326,13 +325,13 @@ impl TopicChecker {
 }
 
 impl World {
-    /// A leader has moved its high watermark: whoever may lead in its place holds what lies before.
+    /// Checks eligible leaders after the high watermark advances.
     pub(super) fn holders_have_all(&mut self, leader: usize, key: Key) {
         let Some(process) = &self.machines[leader].process else { return };
         let Some(hosted) = process.partitions.get(&key) else { return };
         let (epoch, mark) =
             (hosted.replica.assignment().leader_epoch, hosted.replica.high_watermark().offset);
-        // Who leads no more commits what nobody hears of.
+        // A deposed leader's commits are not observable.
         let known = self.known_partition(&key).filter(|of| of.leader_epoch == epoch);
         let Some(known) = known else { return };
         let lacks = may_lead(known).filter(|id| *id != leader).find_map(|id| {
@@ -347,7 +346,7 @@ impl World {
         }
     }
 
-    /// The metadata has changed: whoever may lead by it has all that is committed.
+    /// Checks eligible leaders after a metadata change.
     pub(super) fn heirs_have_all(&mut self) {
         if let Some(what) = self.lacking_heir().filter(|_| !self.plan.unclean) {
             self.checker.note(Err(what));
@@ -381,7 +380,7 @@ impl World {
         hosted.map(|hosted| hosted.replica.log().end_offset()).or_else(left)
     }
 
-    /// A broker has opened a log. If it may lead it has all that is committed.
+    /// Checks a newly opened log if its broker is eligible to lead.
     pub(super) fn opened_has_all(&mut self, machine: usize, key: Key) {
         if self.plan.unclean {
             return;
@@ -397,7 +396,7 @@ impl World {
         }
     }
 
-    /// Every replica that is open has its folder, and the folder says so.
+    /// Checks that every open replica has a directory with the matching topic id.
     pub(super) fn dirs_are_their_own(&mut self, machine: usize) {
         let of = &self.machines[machine];
         let Some(process) = of.process.as_ref().filter(|_| self.plan.churns) else { return };
@@ -417,8 +416,8 @@ impl World {
         }
     }
 
-    /// At the end only what is there has a folder of its own; of what was deleted while a broker
-    /// was up nothing is left, and what was deleted while it was down is out of the way.
+    /// Checks that only existing partitions have live directories. Deleted ones must be removed or,
+    /// if the broker was down, moved aside.
     pub(super) fn dirs_lack(&self) -> Option<String> {
         let image = self.checker.metadata.newest()?;
         let by_name = self.has(Mistake::FoldersByName);
@@ -435,8 +434,7 @@ impl World {
                 return Some(format!("{id} has a stray directory: {stray:?}"));
             }
             let left = |name: &&String| {
-                // One that does not say whose it is was never flushed, and is out of the way as
-                // well.
+                // A directory without a topic id was never flushed, and is also moved aside.
                 let stray = name.ends_with("-stray")
                     && !name.ends_with(".unclaimed-stray")
                     && !process.strays.contains(name);

@@ -18,12 +18,12 @@ use super::transaction_message::TransactionMessage;
 use super::transaction_reader::Reader;
 use super::world::World;
 
-/// How long a client waits for an answer.
+/// Client request timeout.
 pub(super) const ANSWER_MS: u64 = 900;
 /// How old a client's metadata may get.
 const METADATA_MS: u64 = 400;
 
-/// Somebody who uses the cluster.
+/// A simulated client.
 pub(super) struct Client {
     pub(super) kind: Kind,
     pub(super) image: Option<Arc<MetadataImage>>,
@@ -31,7 +31,7 @@ pub(super) struct Client {
     pub(super) next_id: u64,
 }
 
-/// What it does.
+/// A client's role.
 pub(super) enum Kind {
     Producer(Producer),
     Consumer(Consumer),
@@ -39,7 +39,7 @@ pub(super) enum Kind {
     Subscriber(Subscriber),
     Transactor(Transactor),
     Reader(Reader),
-    /// Clients that are not run here, with the answers that they have not taken yet.
+    /// Externally driven clients and their pending responses.
     Remote(Vec<Message>),
 }
 
@@ -76,13 +76,13 @@ impl Client {
         Some(((topic.id, index), leader, partition.leader_epoch))
     }
 
-    /// The same of one of the partitions that clients look at.
+    /// Like `leader`, for a workload partition.
     pub(super) fn lane_leader(&self, plan: &Plan, lane: usize) -> Option<(Key, usize, i32)> {
         let (topic, index) = plan.lane(lane as i32);
         self.leader(topic, index)
     }
 
-    /// The topic of such a partition, if the partition is there as far as the client knows.
+    /// Returns a workload partition's topic id from the client's metadata.
     pub(super) fn topic_of(&self, plan: &Plan, lane: i32) -> Option<Uuid> {
         topic_of(self.image.as_ref()?, plan, lane)
     }
@@ -92,7 +92,7 @@ impl Client {
     }
 }
 
-/// The topic of one of the partitions that clients look at, if it is there.
+/// Returns a workload partition's topic id, if it exists.
 pub(super) fn topic_of(image: &MetadataImage, plan: &Plan, lane: i32) -> Option<Uuid> {
     let (topic, index) = plan.lane(lane);
     let topic = image.topic(topic)?;
@@ -123,7 +123,7 @@ impl World {
         Ok(())
     }
 
-    /// Asks anybody who leads what; not again at once.
+    /// Requests metadata from a random broker, with rate limiting.
     pub(super) fn ask_metadata(&mut self, client: usize) {
         let now = self.now();
         let of = &mut self.clients[client];
@@ -148,7 +148,7 @@ impl World {
     ) -> Result<(), String> {
         if let Message::MetadataIs { image } = message {
             let known = self.clients[client].image.as_ref().map_or(0, |known| known.offset());
-            // As Kafka's clients by leader epochs: what is older is not believed.
+            // Ignore stale metadata, as Kafka's clients do by leader epoch.
             if image.offset() >= known {
                 self.clients[client].image = Some(image);
             }

@@ -15,14 +15,14 @@ pub(super) struct Consumer {
     lanes: Vec<Lane>,
 }
 
-/// What a consumer has asked for.
+/// An in-flight fetch.
 #[derive(Clone, Copy)]
 struct Asked {
     id: u64,
     key: Key,
-    /// The leader's, as far as the consumer knows.
+    /// The last known leader epoch.
     epoch: i32,
-    /// Of a replica that need not lead.
+    /// Whether the fetch may go to a follower.
     elsewhere: bool,
     until: u64,
 }
@@ -30,14 +30,14 @@ struct Asked {
 /// One partition, as the consumer knows it.
 #[derive(Default)]
 struct Lane {
-    /// The topic that this is about; another one of the same name is read from its beginning.
+    /// The topic being read. A recreated topic is read from the beginning.
     topic_id: Option<Uuid>,
     position: i64,
     asked: Option<Asked>,
-    /// The next read goes to the leader, whatever else.
+    /// Forces the next fetch to the leader.
     leader_next: bool,
     asked_end: Option<(u64, Key, i32)>,
-    /// The high watermark that was told last, by leader epoch.
+    /// The last reported high watermark, by leader epoch.
     marks: BTreeMap<i32, i64>,
 }
 
@@ -46,7 +46,7 @@ impl Consumer {
         Self { lanes: (0..plan.lanes()).map(|_| Lane::default()).collect() }
     }
 
-    /// How far it has read a partition, of which topic.
+    /// Returns a partition's topic id and position.
     pub(super) fn position(&self, lane: i32) -> (Option<Uuid>, i64) {
         let lane = &self.lanes[lane as usize];
         (lane.topic_id, lane.position)
@@ -60,7 +60,7 @@ impl World {
             let ends = self.random.u8(..6) == 0;
             let elsewhere = self.plan.follower_reads && self.random.u8(..3) > 0;
             let anybody = self.random.usize(..self.machines.len());
-            // One that is down refuses the connection at once, and the leader is next.
+            // A stopped broker fails the connection immediately, so fall back to the leader.
             let elsewhere = elsewhere && self.machines[anybody].process.is_some();
             let of = &mut self.clients[client];
             let topic_id = of.topic_of(&self.plan, index);

@@ -2,11 +2,11 @@
 //!
 //! A machine's part in the metadata quorum.
 //!
-//! What is asked of the active controller: on its way there, its decision, and the answer.
+//! Routing and handling of controller requests.
 //!
-//! The commands that calls give the controller, and its answers.
+//! Conversion of calls to controller commands and responses.
 //!
-//! What the active controller answers, and whether that is committed.
+//! Sends controller responses and checks that they reflect committed state.
 
 use std::sync::Arc;
 
@@ -29,29 +29,28 @@ use super::{DATA_TOPIC, Mistake, admin};
 use crate::network::Network;
 use crate::quorum::client::Note;
 
-/// Pause before a controller that refused or could not be reached is asked again.
+/// Retry delay after a rejection or an unreachable controller.
 const BACKOFF_MS: u64 = 50;
-/// Longest wait for one answer.
+/// Timeout per attempt.
 const ATTEMPT_MS: u64 = 700;
 
-/// What a process waits for.
 #[derive(Debug, Clone)]
 pub(super) struct PendingCall {
     pub(super) call: Call,
     pub(super) purpose: Purpose,
     deadline: u64,
-    /// The attempt under way has been given up when this is over.
+    /// Deadline of the current attempt.
     until: u64,
 }
 
-/// What the answer is for.
+/// Determines how the response is handled.
 #[derive(Debug, Clone)]
 pub(super) enum Purpose {
     Register,
     Beat {
         stopping: bool,
     },
-    /// A heartbeat out of turn: the next one says the same again.
+    /// An unscheduled heartbeat, whose content the next one repeats.
     ExtraHeartbeat,
     Isr(Vec<(super::message::Key, replica::IsrProposal)>),
     Withdrawal,
@@ -63,7 +62,7 @@ pub(super) enum Purpose {
     },
 }
 
-/// Who has called, and is given the answer.
+/// The recipient of a response.
 pub(super) struct Caller {
     pub(super) replies: Replies,
     pub(super) machine: usize,
@@ -71,7 +70,7 @@ pub(super) struct Caller {
     pub(super) id: u64,
 }
 
-/// What a call asks of the controller.
+/// Converts a call to a controller proposal.
 pub(super) fn proposal(call: Call, now_ms: u64, caller: Caller, gone: Vec<Uuid>) -> Proposal {
     match call {
         Call::Register { broker, incarnation, directory, previous_epoch } => {
@@ -227,7 +226,7 @@ impl World {
         self.hand_in(to, vec![input])
     }
 
-    /// Gives a machine's node of the quorum its inputs, and does what it wants.
+    /// Passes inputs to a machine's quorum node and executes its actions.
     pub(super) fn hand_in(&mut self, machine: usize, inputs: Vec<Input>) -> Result<(), String> {
         let now = self.now();
         let of = &mut self.machines[machine];
@@ -246,7 +245,7 @@ impl World {
             Err(e) => return Err(format!("machine {machine}: {e}")),
         }
         self.take_replies(machine, epoch)?;
-        // The metadata may have been the first to find the disk full.
+        // A metadata write may have been the first to hit a full disk.
         self.look_at_gate(machine);
         let of = &mut self.machines[machine];
         if let Some(process) = &of.process {
@@ -314,7 +313,7 @@ impl World {
         Ok(())
     }
 
-    /// What is new in the metadata, of partitions and brokers.
+    /// Traces partition and broker changes in the metadata.
     fn say_changes(&self, image: &MetadataImage) {
         let Some(known) = self.checker.metadata.newest() else { return };
         if image.offset() <= known.offset() {
@@ -333,7 +332,7 @@ impl World {
         }
     }
 
-    /// The machine whose controller leads in the newest epoch, if any believes to.
+    /// Returns the machine claiming controller leadership in the highest epoch, if any.
     pub(super) fn controller(&self) -> Option<usize> {
         let active = self.machines.iter().filter_map(|machine| {
             let process = machine.process.as_ref()?;
@@ -342,7 +341,7 @@ impl World {
         active.max().map(|(_, id)| id)
     }
 
-    /// Asks the active controller until `timeout`.
+    /// Calls the active controller, retrying until `timeout`.
     pub(super) fn call(&mut self, machine: usize, call: Call, purpose: Purpose, timeout: u64) {
         let deadline = self.now() + timeout;
         self.attempt(machine, call, purpose, deadline);
@@ -373,7 +372,7 @@ impl World {
         }
     }
 
-    /// An attempt has taken too long.
+    /// Handles a timed-out attempt.
     pub(super) fn retry_call(&mut self, machine: usize, id: u64) -> Result<(), String> {
         let now = self.now();
         let Some(process) = self.process(machine) else { return Ok(()) };
@@ -440,7 +439,7 @@ impl World {
         self.hand_in(machine, vec![Input::Propose(proposal(call, now_ms, caller, gone))])
     }
 
-    /// What the active controller's node does by the clock.
+    /// Runs the active controller's periodic tasks.
     pub(super) fn duties(&mut self, machine: usize) -> Result<(), String> {
         self.task(machine, 250, Task::Duties);
         let now_ms = self.machines[machine].mono(self.now());
@@ -456,13 +455,13 @@ impl World {
         self.hand_in(machine, inputs)
     }
 
-    /// Sends what the controller of a machine has just answered.
+    /// Sends the pending responses of a machine's controller.
     pub(super) fn take_replies(&mut self, machine: usize, epoch: i32) -> Result<(), String> {
         let replies = std::mem::take(&mut *self.replies.lock());
         for (at, from, id, reply) in replies {
             debug_assert_eq!(at, machine, "every node's responses are taken immediately");
             if from == usize::MAX {
-                continue; // the machine's own duties
+                continue; // an internal request
             }
             if from == self.admin_address() {
                 self.check_note(machine, epoch, id, &reply)?;
@@ -473,7 +472,7 @@ impl World {
         Ok(())
     }
 
-    /// An acknowledged note is committed, and with every newer controller.
+    /// Checks that an acknowledged note is committed and present on every newer controller.
     fn check_note(
         &mut self,
         machine: usize,
@@ -493,7 +492,7 @@ impl World {
         self.checker.notes.is_with_all(newer, number)
     }
 
-    /// What a controller answers is in what it knows to be committed.
+    /// Checks that a response reflects the controller's committed state.
     fn check_reply(&self, machine: usize, reply: &Reply) -> Result<(), String> {
         let Some(process) = &self.machines[machine].process else { return Ok(()) };
         let image = process.quorum.image();

@@ -1,16 +1,15 @@
 //! [`Coordinator`]: the groups of a partition of `__consumer_offsets`, as its leader keeps them.
 //!
-//! What a coordinator is asked by the members of its groups.
+//! Handling of group member requests.
 //!
-//! The requests of members that join a group, and want to be given their part.
+//! JoinGroup and SyncGroup requests.
 //!
-//! What a coordinator wants to be done: records, answers and deadlines, as `broker::group` does it
-//! around [`groups::Coordinator`].
+//! Executes the outputs of [`groups::Coordinator`] (records, responses, deadlines), mirroring
+//! `broker::group`.
 //!
-//! What groups with the new protocol know of the cluster, as `broker::group::known` has it.
+//! Topic metadata for new-protocol groups, mirroring `broker::group::known`.
 //!
-//! What a coordinator is asked by members with the new protocol, as `broker::group::consumers` does
-//! it.
+//! Coordinator handling of new-protocol requests, modelled on `broker::group::consumers`.
 
 use std::borrow::Cow;
 use std::collections::{BTreeSet, VecDeque};
@@ -57,17 +56,16 @@ const REBALANCE_MS: i32 = 1_500;
 /// The only assignor.
 const ASSIGNOR: &str = "range";
 const PROTOCOL_TYPE: &str = "consumer";
-/// How often deadlines are looked at.
+/// Deadline polling interval.
 const TICK_MS: u64 = 40;
 
-/// What a broker runs for the partition. Who waits: address in the network, and request.
+/// The group coordinator. Waiters are identified by network address and request id.
 pub(super) type Groups = groups::Coordinator<(usize, u64)>;
 
 /// Group, topic and partition, offset.
 pub(super) type Offset = (usize, Key, i64);
 
-/// What a coordinator knows under one leadership. A new one loads what its predecessors wrote
-/// before it serves.
+/// Coordinator state for one leader epoch, loaded from the log before serving.
 #[derive(Debug)]
 pub(super) struct Coordinator {
     pub(super) epoch: i32,
@@ -78,7 +76,7 @@ pub(super) struct Coordinator {
     /// Not loaded, because its log cannot be committed to its end; the shard holds what is
     /// committed.
     pub(super) read_only: bool,
-    /// Since when its log cannot be.
+    /// Since when the log cannot be fully committed.
     pub(super) since: Option<u64>,
     /// When offsets expire next.
     pub(super) sweep_at: u64,
@@ -91,11 +89,11 @@ pub(super) struct Coordinator {
     records: BTreeSet<(Bytes, i64)>,
     /// Before this offset of the log everything is committed.
     committed_end: i64,
-    /// Those that cannot be told yet, and where their records are.
+    /// Offsets that are not yet visible, with their log positions.
     unseen: Vec<(i64, Offset)>,
     /// The only group whose offsets it has to know, for the checks.
     pub(super) answers_for: Option<usize>,
-    /// When offsets were forgotten, for the checks.
+    /// Offset expirations, for the checks.
     pub(super) expiries: Expiries,
 }
 
@@ -104,7 +102,7 @@ pub(super) fn group_name(group: usize) -> Str {
     Str::from(format!("g{group}"))
 }
 
-/// What a record says that a group has committed.
+/// Extracts the committed offset from a record.
 pub(super) fn offset_in(entry: &Entry) -> Option<Offset> {
     let Entry::Offset { group, partition, committed: Some(committed), .. } = entry else {
         return None;
@@ -135,7 +133,7 @@ impl Coordinator {
         }
     }
 
-    /// Takes what is in the log, as `broker::group::load` does. What comes later is newer.
+    /// Replays the log in order, mirroring `broker::group::load`.
     pub(super) fn load(
         &mut self,
         batches: &[Batch],
@@ -147,7 +145,7 @@ impl Coordinator {
         Ok(())
     }
 
-    /// Takes what is in the log, of which only what lies before `committed_end` can be told.
+    /// Replays the log, exposing only records before `committed_end`.
     pub(super) fn show(
         &mut self,
         batches: &[Batch],
@@ -176,7 +174,7 @@ impl Coordinator {
                 return Err(format!("a record of a group: {error}"));
             }
             if batch.header().is_transactional() {
-                // The offsets of transactional producers are theirs to check.
+                // Transactional producers check their offsets separately.
                 continue;
             }
             for record in batch.records().into_iter().flatten().flatten() {
@@ -231,15 +229,15 @@ impl Coordinator {
         !self.groups.is_uncertain(&group_name(group), |_, _| true)
     }
 
-    /// What is committed for a partition of the topic that has this name and id now; -1: nothing.
-    /// Without an id (a mistake on purpose) it is for whatever has the name.
+    /// Returns the committed offset for the topic name and id, or -1. Without an id (a planted
+    /// bug), only the name is matched.
     pub(super) fn offset(&self, group: usize, topic: (&str, Option<&Uuid>), index: i32) -> i64 {
         let committed = self.groups.offset(&group_name(group), topic, index);
         committed.map_or(-1, |committed| committed.offset)
     }
 }
 
-/// What a member is told by who cannot serve it, as `broker::group::operations` does.
+/// Builds an error response, mirroring `broker::group::operations`.
 fn unserved(ask: &Ask, error: ErrorCode) -> GroupAnswer {
     match ask {
         Ask::Join { member } => GroupAnswer::Joined(JoinAnswer::error(member.clone(), error)),
@@ -252,10 +250,10 @@ fn unserved(ask: &Ask, error: ErrorCode) -> GroupAnswer {
     }
 }
 
-/// What a member asks that joins.
+/// Builds a join request.
 pub(super) fn join(member_id: Str, fresh_member_id: Str) -> Join {
     Join {
-        // The coordinator gives it.
+        // Assigned by the coordinator.
         request: 0,
         member_id,
         instance_id: None,
@@ -271,7 +269,7 @@ pub(super) fn join(member_id: Str, fresh_member_id: Str) -> Join {
     }
 }
 
-/// What a member asks that has joined; the leader brings the assignments.
+/// Builds a sync request. The leader supplies the assignments.
 pub(super) fn sync(member_id: Str, generation: i32, assignments: Vec<(Str, Vec<i32>)>) -> Sync {
     let assignments = assignments.into_iter();
     Sync {
@@ -287,7 +285,7 @@ pub(super) fn sync(member_id: Str, generation: i32, assignments: Vec<(Str, Vec<i
     }
 }
 
-/// Members say that they read one topic, so that what they commit for the other one expires.
+/// Members subscribe to one topic only, so their offsets for the other expire.
 fn subscription() -> Bytes {
     let topics = vec![Str::from_static(CHURN_TOPIC)];
     let subscription = ConsumerProtocolSubscription { topics, ..Default::default() };
@@ -297,7 +295,6 @@ fn subscription() -> Bytes {
     encoded.unwrap_or_default()
 }
 
-/// What a coordinator wants to be done.
 pub(super) type Outputs = Vec<Output<(usize, u64)>>;
 
 /// The topics of an image.
@@ -314,7 +311,7 @@ impl Topics for GroupTopics {
     }
 
     fn last_created(&self) -> i64 {
-        // Only expressions need it, and nobody subscribes by one.
+        // Only needed for regex subscriptions, which are not simulated.
         0
     }
 }
@@ -412,8 +409,7 @@ impl World {
         Now { monotonic_ms: u64::try_from(monotonic).unwrap_or(0), wall_ms }
     }
 
-    /// Carries out what a coordinator wants, and what follows from that. `commit`: it is an offset
-    /// that a member commits.
+    /// Executes coordinator outputs and their follow-ups. `commit` marks a member's offset commit.
     pub(super) fn carry_out(
         &mut self,
         machine: usize,
@@ -469,7 +465,7 @@ impl World {
                 Output::Match(..) => {}
             }
         }
-        // What is committed at once is the next thing that the coordinator hears of.
+        // Immediate commits reach the coordinator before any other event.
         for (what, appended) in waits {
             self.wait(machine, key, (machine, 0), what, appended);
         }
@@ -506,7 +502,7 @@ impl World {
         (appended.ok(), more.unwrap_or_default())
     }
 
-    /// Records of groups are committed, or will not be in time.
+    /// Handles the commit or timeout of group records.
     pub(super) fn group_written(
         &mut self,
         machine: usize,
@@ -575,7 +571,7 @@ impl World {
         self.carry_out(machine, key, outputs, None);
     }
 
-    /// A member of the same group asks something with the classic protocol.
+    /// Handles a classic-protocol request from a member of the same group.
     pub(super) fn subscriber_joins(
         &mut self,
         machine: usize,
@@ -596,8 +592,8 @@ impl World {
         self.carry_out(machine, key, outputs, None);
     }
 
-    /// The coordinator, with what this broker knows of topics and configs; `None` also when the
-    /// request was given up, as its connection is closed, or was read before.
+    /// Returns the coordinator, updated with this broker's topics and configs. Also returns `None`
+    /// for an abandoned or duplicate request.
     fn informed(
         &mut self,
         machine: usize,
@@ -616,7 +612,7 @@ impl World {
         Some(coordinator)
     }
 
-    /// Whether somebody may read the offsets of a group.
+    /// Checks whether the caller may fetch a group's offsets.
     pub(super) fn may_read(
         &mut self,
         machine: usize,

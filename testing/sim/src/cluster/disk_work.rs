@@ -1,14 +1,13 @@
-//! A broker's work with its disk: checkpoints, and what happens when it is full or fails.
+//! Checkpoints, and handling of full or failed disks.
 //!
-//! Retention and checkpoints. As in `broker::partition::housekeeping`, a round takes the partitions
-//! that there are when it begins, and comes to one after another: topics may be deleted and made
-//! anew meanwhile.
+//! Retention and checkpoints. As in `broker::partition::housekeeping`, a round iterates over a
+//! snapshot of the partitions, so topics may be deleted and recreated meanwhile.
 //!
 //! Flushes of partitions. One partition is flushed by one thread at a time, as `storage::Flusher`
 //! has it.
 //!
-//! Compaction of the coordinators' partitions and of changelogs, as `broker::partition::compaction`
-//! does it: planned and worked off beside everything else, and taken over in one step.
+//! Compaction of coordinator partitions and changelogs, mirroring `broker::partition::compaction`.
+//! It runs concurrently and its result is applied atomically.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -27,19 +26,18 @@ use super::plan::is_changelog;
 use super::world::World;
 use crate::SimDisk;
 
-/// How often it is looked whether a full disk is to be probed.
+/// Interval for checking whether to probe a full disk.
 const PROBE_MS: u64 = 100;
 /// How long a partition takes at most when there is much to remove.
 const LONG_MS: u64 = 400;
-/// Tombstones stay: a replica that is away for longer than they do would bring back what they have
-/// deleted.
+/// Tombstones are kept: a replica offline beyond their retention would resurrect deleted keys.
 const RULES: CompactionRules = CompactionRules {
     min_dirty_ratio: 0.1,
     min_lag_ms: 0,
     max_lag_ms: i64::MAX,
     delete_retention_ms: i64::MAX / 4,
 };
-/// Room for few keys, so that a run does not always come to the end.
+/// A small key map, so that some passes are partial.
 const KEY_BYTES: usize = 800;
 
 /// Recovery point and log start of partitions, as they were at some time.
@@ -64,7 +62,7 @@ impl Process {
         points.collect()
     }
 
-    /// A partition has left. Who still holds it goes on with it.
+    /// Keeps a removed partition for tasks that still hold it.
     pub(super) fn keep_former(&mut self, key: Key, hosted: Hosted) {
         if self.to_clean.contains(&key) || !hosted.flushing.is_empty() {
             self.former.insert(key, hosted);
@@ -98,7 +96,7 @@ fn run_at_once(disk: &SimDisk, plan: FlushPlan, other: FlushPlan) -> Vec<Ran> {
 }
 
 impl World {
-    /// When the disk has filled up: says so, and looks for room until there is some.
+    /// Reports a full disk and probes until space is available.
     pub(super) fn look_at_gate(&mut self, machine: usize) {
         let Some(process) = self.process(machine) else { return };
         let full = process.gate.lock().writes() == Writes::Full;
@@ -121,7 +119,7 @@ impl World {
                     let opened = process.gate.lock().probed(found.is_ok(), mono);
                     if opened {
                         process.probing = false;
-                        // What could not be opened for want of room is.
+                        // Open the logs that failed for lack of space.
                         let waits =
                             process.offline.values_mut().filter(|of| **of == Offline::Waits);
                         waits.for_each(|of| *of = Offline::MayOpen);
@@ -142,8 +140,7 @@ impl World {
         Ok(())
     }
 
-    /// A process whose disk fails ends: what it would say about its disk cannot be trusted any
-    /// more.
+    /// Stops the process, since its view of the failed disk is unreliable.
     pub(super) fn disk_failed(&mut self, machine: usize, error: &DiskError) -> Result<(), String> {
         let of = &self.machines[machine];
         if !of.disk.stops() && !of.disk.is_faulty() {
@@ -234,15 +231,14 @@ impl World {
         }
     }
 
-    /// A flush begins: what is in the log now is on the disk when the disk has had its time, and
-    /// not before.
+    /// Starts a flush. The current log contents become durable only after the disk latency.
     pub(super) fn flush(&mut self, machine: usize, key: Key) -> Result<(), String> {
         let slow = self.machines[machine].sync_ms;
         let most = if self.has(Mistake::FlushesAtOnce) { 2 } else { 1 };
         let Some(process) = self.process(machine) else { return Ok(()) };
         let Some(hosted) = process.partitions.get_mut(&key) else { return Ok(()) };
         if hosted.flushing.len() >= most {
-            // It begins when the other one has ended.
+            // Wait for the flush in progress.
             return Ok(());
         }
         hosted.flush_queued = false;
@@ -253,7 +249,7 @@ impl World {
         Ok(())
     }
 
-    /// The disk has had its time.
+    /// Completes a flush.
     pub(super) fn flushed(&mut self, machine: usize, key: Key) -> Result<(), String> {
         let retries = self.has(Mistake::FailedSyncRetried);
         let disk = self.machines[machine].disk.clone();
@@ -284,7 +280,7 @@ impl World {
         Ok(())
     }
 
-    /// A flush began before its partition left.
+    /// Completes a flush that started before its partition was removed.
     fn flush_former(&mut self, machine: usize, key: Key) -> Result<(), String> {
         let former = self.process(machine).and_then(|process| process.former.get_mut(&key));
         let plans = former.map(|hosted| std::mem::take(&mut hosted.flushing)).unwrap_or_default();
@@ -311,7 +307,7 @@ impl World {
             if !error.is_transient() {
                 return self.disk_failed(machine, &error);
             }
-            // A full disk is not the end; it is asked again when there is something to do.
+            // A full disk is not fatal, so retry later.
             self.task(machine, 50, Task::Flush(key));
             self.look_at_gate(machine);
             return Ok(());
@@ -325,7 +321,7 @@ impl World {
         Ok(())
     }
 
-    /// Begins a run, if there is enough to do: one group of segments.
+    /// Starts compacting one group of segments if enough is dirty.
     pub(super) fn compact(&mut self, machine: usize, key: Key) -> Result<(), String> {
         let hasty = self.has(Mistake::CompactsUncommitted);
         let undecided = self.has(Mistake::CompactsUndecided);

@@ -14,16 +14,15 @@ use super::DATA_TOPIC;
 use super::message::Key;
 use partition::Partition;
 
-/// What the committed records say of who might lead.
+/// Leader eligibility derived from committed metadata.
 #[derive(Debug, Default)]
 pub(super) struct Elections {
-    /// Up to where the metadata is known.
+    /// The metadata offset processed so far.
     offset: u64,
     partitions: BTreeMap<Key, Partition>,
-    /// Partitions for which an administrator has asked for any leader.
+    /// Partitions with a requested unclean election.
     asked: BTreeSet<Key>,
-    /// Partitions that nobody has who might lead, and in which nothing was ever committed: whoever
-    /// is elected lacks nothing.
+    /// Partitions with no eligible leader and no committed records, where any election is safe.
     empty: BTreeSet<Key>,
     /// The data's topic has `unclean.leader.election.enable`.
     pub(super) data_takes_any: bool,
@@ -35,22 +34,22 @@ pub(super) struct Elections {
     in_sync: BTreeSet<(Key, i32, i32, Uuid)>,
     /// Leader epochs that began with an unclean election, the last of each partition.
     unclean: BTreeMap<Key, i32>,
-    /// An election that should not have been.
+    /// An invalid election.
     mistake: Option<String>,
 }
 
 impl Elections {
-    /// An administrator asks for any leader.
+    /// Records a request for an unclean election.
     pub(super) fn ask_for_any(&mut self, key: Key) {
         self.asked.insert(key);
     }
 
-    /// An administrator asks for any leader of a partition that is empty.
+    /// Records a request for an unclean election of an empty partition.
     pub(super) fn ask_for_first(&mut self, key: Key) {
         self.empty.insert(key);
     }
 
-    /// A leader proposes other in-sync replicas, with what `image` says of them.
+    /// Records a proposed ISR change.
     pub(super) fn proposed(&mut self, change: &IsrChange, image: &MetadataImage) {
         for (id, epoch) in &change.isr {
             let broker = image.broker(*id).filter(|broker| broker.epoch == *epoch);
@@ -83,7 +82,7 @@ impl Elections {
         }
     }
 
-    /// Takes from an image what its node had compacted before anybody could read the records.
+    /// Catches up from an image whose records were compacted before they could be read.
     pub(super) fn published(&mut self, image: &MetadataImage) {
         if image.offset() <= self.offset {
             return;
@@ -111,7 +110,7 @@ impl Elections {
         }
     }
 
-    /// Whether a replica may lead that lacks records, because an administrator wants it so.
+    /// Returns whether an administrator has allowed an unclean election.
     fn may_any_lead(&self, key: &Key) -> bool {
         self.data_takes_any && self.data_topics.contains(&key.0) || self.asked.contains(key)
     }
@@ -126,7 +125,7 @@ impl Elections {
             let disk = self.disks.get(&leader).copied().unwrap_or_default();
             let joins = self.in_sync.contains(&(key, of.partition_epoch, leader, disk));
             of.leader_epoch += 1;
-            // Whoever joins the ISR by being elected may lack what those had that were in it.
+            // A replica that enters the ISR by election may lack records of the previous ISR.
             let alone = change.isr.as_ref().is_some_and(|isr| *isr == [leader]);
             let lacks = alone && !joins && of.may_lack(leader) && !self.empty.contains(&key);
             if lacks && may_any_lead {
@@ -142,7 +141,7 @@ impl Elections {
         of.apply(change);
     }
 
-    /// What was wrong with an election, if anything was.
+    /// Returns an error if an election was invalid.
     pub(super) fn take_mistake(&mut self) -> Result<(), String> {
         self.mistake.take().map_or(Ok(()), Err)
     }
@@ -152,7 +151,7 @@ impl Elections {
         self.unclean.get(key).copied().filter(|unclean| *unclean <= epoch)
     }
 
-    /// How many partitions have had one.
+    /// Counts the partitions that had an unclean election.
     pub(super) fn unclean_count(&self) -> u32 {
         self.unclean.len() as u32
     }

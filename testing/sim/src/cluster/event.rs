@@ -5,7 +5,7 @@ use quorum::raft::NoAnswer;
 use super::disk_work::Points;
 use super::message::{Key, Message};
 
-/// What a process does by the clock.
+/// A scheduled task of a process.
 #[derive(Debug, Clone)]
 pub(super) enum Task {
     Apply,
@@ -13,17 +13,16 @@ pub(super) enum Task {
     Flushed(Key),
     Fetch(i32),
     FetchTimeout(i32, u64),
-    /// Of the log that is being cut for the answer of this leader: checkpoints are written, and
-    /// then it is cut.
+    /// Writes checkpoints before a truncation requested by this leader.
     WriteLowered(i32),
     Cut(i32),
     PollTimeout,
     Retry(u64),
     Register,
     Beat,
-    /// A heartbeat out of turn.
+    /// An unscheduled heartbeat.
     ReportWrites,
-    /// Looks whether a full disk has room.
+    /// Probes a full disk for free space.
     Probe,
     Isr,
     LookAtIsr,
@@ -33,7 +32,7 @@ pub(super) enum Task {
     Groups(Key, i32),
     /// The transactional ids of a partition are read.
     LoadTransactions(Key),
-    /// A time that the coordinator of this epoch has named.
+    /// A deadline set by the coordinator of this epoch.
     Transactions(Key, i32),
     MarkTimeout(u64),
     VerifyAgain(u64),
@@ -75,30 +74,30 @@ pub(super) enum Event {
     Admin,
     Note,
     Fault,
-    /// A disk has room again, and is as fast as it was.
+    /// A disk regains its capacity and speed.
     Repaired(usize),
     Straggler(usize),
     /// A leader dies at the wrong moment.
     Ambushed(usize),
-    /// Two machines hear nothing of one another, for so long.
+    /// Two machines are disconnected for the given time.
     Cut(usize, usize, u64),
-    /// Some lose their leaderships.
+    /// Leadership moves away from these brokers.
     Drain(Vec<i32>),
-    /// A broker is taken for gone.
+    /// A broker is unregistered.
     Unregister(usize),
-    /// A broker stops as it should, to be started with other configs.
+    /// A broker restarts gracefully with new configs.
     Restart(usize),
-    /// The administrator asks for voters that no quorum should have.
+    /// The administrator requests an invalid voter set.
     WrongVoters,
     /// `min.insync.replicas` of the data is changed.
     Minimum(usize),
-    /// A broker is taken for gone for good.
+    /// A broker is treated as permanently lost.
     Leaves(usize),
-    /// Where nobody may lead, somebody shall.
+    /// An election is forced for leaderless partitions.
     AnyLeader,
     /// The power fails, in half of the machines at least.
     PowerFails,
-    /// Who has them instead dies.
+    /// The interim leader dies.
     OvertakerDies(usize),
     Heal,
 }

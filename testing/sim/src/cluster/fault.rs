@@ -4,7 +4,7 @@ use Fault::*;
 
 use super::Scenario;
 
-/// Something that goes wrong, or that somebody does to the cluster.
+/// A failure or an administrative action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Fault {
     /// A process is killed.
@@ -21,11 +21,11 @@ pub(super) enum Fault {
     PowerAndDisk,
     /// The power fails between two calls on the disk.
     PowerInCall,
-    /// A group of machines is on its own.
+    /// A group of machines is partitioned from the rest.
     Split,
-    /// A machine is deaf or mute.
+    /// A machine loses inbound or outbound traffic.
     Cut,
-    /// A process stands still, and goes on as if nothing had been.
+    /// A process is paused and resumed.
     Pause,
     /// A clock jumps.
     Clock,
@@ -33,33 +33,31 @@ pub(super) enum Fault {
     LostDisk,
     /// A machine comes back with an old copy of its disk.
     OldDisk,
-    /// Somebody empties the folder of the metadata, and leaves the file that says whose the disk
-    /// is.
+    /// The metadata directory is emptied, but the disk's identity file remains.
     EmptiedFolder,
-    /// Somebody removes partitions' folders of a broker that is down, as the message about a
-    /// corrupt log advises.
+    /// A stopped broker's partition directories are removed, as the corrupt-log error advises.
     RemovedFolders,
-    /// A disk is lost while what its follower said is on its way.
+    /// A follower loses its disk while its message is in flight.
     Ambush,
-    /// A disk has hardly any room.
+    /// A disk is nearly full.
     FullDisk,
-    /// What was written does not reach the disk, and the next sync says so.
+    /// Writes are lost and the next sync fails.
     FailedSync,
-    /// What is on the disk cannot be read for a moment.
+    /// Reads fail temporarily.
     FailedReads,
     /// A disk is slow.
     SlowDisk,
-    /// A broker stops as it should, and comes back.
+    /// A broker restarts gracefully.
     Stop,
     /// A partition moves.
     Reassign,
     /// Leaderships move without a cause.
     Elect,
-    /// Whoever is there may lead, whatever it lacks.
+    /// An unclean leader election is requested.
     Unclean,
     /// The controller resigns, or hands over.
     Resign,
-    /// A topic is deleted, and perhaps made anew at once.
+    /// A topic is deleted and possibly recreated immediately.
     Delete,
     /// A topic is given another partition.
     AddPartition,
@@ -68,22 +66,20 @@ pub(super) enum Fault {
     Minimum,
     /// A broker is unregistered, and comes back.
     Unregister,
-    /// Other nodes shall vote from now on.
+    /// The voter set changes.
     Voters,
-    /// A machine acts late on what it learns of the metadata, as one that has much to open: it may
-    /// sleep through all of a leadership.
+    /// A broker applies metadata late and may miss an entire leader epoch.
     Behind,
-    /// What a leader asked of the controller arrives once more, when it is long past.
+    /// A leader's stale controller request is redelivered.
     Echo,
-    /// Leadership goes to who has what nobody else has, and goes on.
+    /// Leadership passes briefly to a replica with unreplicated records.
     Heir,
-    /// Followers do not reach a leader, which dies when it is alone in sync.
+    /// A leader is isolated from its followers and dies as the only ISR member.
     Alone,
 }
 
 impl Scenario {
-    /// How often each fault happens, in relation to the others. Every scenario has some of what
-    /// makes its own faults hurt.
+    /// Returns relative fault weights. Each scenario mixes in faults that aggravate its main ones.
     pub(super) fn faults(self) -> &'static [(Fault, u32)] {
         match self {
             Scenario::Kills => {
@@ -202,12 +198,12 @@ impl Scenario {
         }
     }
 
-    /// Whether one of these happens in it.
+    /// Returns whether the scenario includes any of these faults.
     pub(super) fn has(self, any: &[Fault]) -> bool {
         self.faults().iter().any(|(fault, _)| any.contains(fault))
     }
 
-    /// Whether what is not on disks may be lost.
+    /// Returns whether unsynced data may be lost.
     pub(super) fn loses_power(self) -> bool {
         self.has(&[Power, AllPower, PowerAndDisk, PowerInCall])
     }

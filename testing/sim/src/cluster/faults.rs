@@ -1,36 +1,34 @@
-//! What happens next of all that may go wrong, and to whom.
+//! Selection of the next fault and its target.
 //!
-//! When a machine may lose what it has.
+//! Decides when a machine can safely lose its data.
 //!
-//! Disks that are lost, full, slow, or not what they were.
+//! Lost, full, slow and stale disks.
 //!
-//! Partitions' folders that somebody removes, or that cannot be read.
+//! Removed or unreadable partition directories.
 //!
-//! Links that break.
+//! Network faults.
 //!
-//! A leader whose followers do not reach it for a while: it is alone in sync, and what it commits
-//! then, if it may, it alone has.
+//! Isolates a leader from its followers until it is the only ISR member.
 //!
-//! Who may lead in its place (KIP-966) hangs on `min.insync.replicas`, which the leader and the
-//! controller may have from different files, and on who is still registered. Random faults hardly
-//! ever change one of them in the few moments in which it matters.
+//! Leader eligibility (KIP-966) depends on broker registrations and on `min.insync.replicas`, which
+//! may differ between leader and controller. Random faults rarely change either at the critical
+//! moment.
 //!
 //! [`Ambush`]: something that was said arrives when it is true no more.
 //!
-//! What a follower of an earlier life has said must not count for its successor with an empty disk
-//! (KIP-903), and what a leader asked for before must not be done after what it has asked for
-//! since. Random faults hardly ever hit the moment, so this one lies in wait for it.
+//! Targeted message delays for races that random faults rarely hit. A follower's messages must not
+//! count for a later incarnation with an empty disk (KIP-903), and a leader's stale request must
+//! not apply after a newer one.
 //!
-//! A machine that acts late on what it learns of the metadata, as one that has many logs to open.
+//! A broker that applies metadata late, as if opening many logs.
 //!
-//! It may sleep through all of another's leadership, and be leader again: what it knew of its
-//! followers is void then. Random faults hardly ever bring that about, so the others are helped to
-//! overtake it.
+//! It may miss an entire leader epoch and lead again with stale follower state. Random faults
+//! rarely cause this, so the leader changes are forced.
 //!
-//! [`Heir`]: leadership goes to who has what nobody else has, and goes on before anybody has fetched it.
+//! [`Heir`]: a replica with unique records leads, and is replaced before they are fetched.
 //!
-//! What such an heir has is not committed, whoever wrote it: who serves it tells what will not have
-//! been. Random faults hardly ever keep it from the others for long enough to be asked for it.
+//! The interim leader's extra records are uncommitted, so serving them would expose data that is
+//! later lost. Random faults rarely keep them unreplicated long enough to be read.
 
 use std::sync::Arc;
 
@@ -48,7 +46,7 @@ use super::message::{Call, Key, Message};
 use super::world::World;
 use super::{DATA_TOPIC, MAX_LAG_MS, Mistake, OFFSETS_TOPIC, SESSION_MS};
 
-/// After so long without a fetch the followers are in sync no more.
+/// Time without a fetch after which followers have left the ISR.
 const SHRUNK_MS: u64 = MAX_LAG_MS as u64 + 300;
 
 fn remove_metadata(machine: &Machine) -> Result<(), DiskError> {
@@ -56,8 +54,7 @@ fn remove_metadata(machine: &Machine) -> Result<(), DiskError> {
     machine.disk.sync_dir(&data_dir())
 }
 
-/// Not so when a log could not be opened, or is about to fail: its replica withdraws, whatever is
-/// on the disk.
+/// Returns `false` if a log failed to open or is about to fail, since its replica then withdraws.
 pub(super) fn can_be_read(machine: &Machine) -> bool {
     let withdraws = |process: &Process| {
         process.withdrawing
@@ -67,7 +64,7 @@ pub(super) fn can_be_read(machine: &Machine) -> bool {
     !machine.disk.rejects_reads() && !machine.process.as_ref().is_some_and(withdraws)
 }
 
-/// Partitions of which a checkpoint says that they have durable records.
+/// Returns the partitions with checkpointed durable records.
 fn partitions_with_records(machine: &Machine) -> Vec<PartitionName> {
     let file = data_dir().join("recovery-point-offset-checkpoint");
     let points = machine.disk.look(|| checkpoint::read(&machine.disk, &file)).unwrap_or_default();
@@ -81,26 +78,25 @@ fn remove_partitions(machine: &Machine, partitions: &[PartitionName]) -> Result<
     machine.disk.sync_dir(&data_dir())
 }
 
-/// Nobody fetches from a leader.
+/// A leader that receives no follower fetches.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Alone {
     leader: usize,
     until: u64,
 }
 
-/// What is waited for.
+/// The message that triggers the fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Ambush {
-    /// A leader asks the controller to let a follower join.
+    /// An ISR expansion request.
     Join,
-    /// A follower says how far it is.
+    /// A follower fetch.
     Fetch,
-    /// A leader asks the controller to let a follower join, and what it asked arrives once more
-    /// when that has left again.
+    /// An ISR expansion request that is redelivered after the follower has left again.
     Echo,
 }
 
-/// Who shall lead the groups, and then who.
+/// The next two leaders of the group partition.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Heir {
     first: usize,
@@ -108,7 +104,7 @@ pub(super) struct Heir {
 }
 
 impl World {
-    /// One fault, and the time of the next.
+    /// Injects a fault and schedules the next.
     pub(super) fn fault(&mut self) -> Result<(), String> {
         if self.healed {
             return Ok(());
@@ -192,7 +188,7 @@ impl World {
         Ok(())
     }
 
-    /// Leaders are where it hurts: of the quorum, of a partition, or anybody.
+    /// Picks the quorum leader, a partition leader or a random machine.
     fn victim(&mut self) -> usize {
         let anybody = self.random.usize(..self.machines.len());
         match self.random.u8(..3) {
@@ -206,7 +202,7 @@ impl World {
         }
     }
 
-    /// The machine or its process stops in the middle of what it does with its disk.
+    /// Stops the machine or process during disk I/O.
     fn stop_in_call(&mut self, victim: usize, power: bool) {
         let disk = &self.machines[victim].disk;
         let calls = disk.calls() + self.random.u64(1..40);
@@ -216,7 +212,7 @@ impl World {
             disk.kill_after_calls(calls);
         }
         if !power && self.plan.scenario.loses_power() && self.random.bool() {
-            // The next life has found in its files what may not be on the disk.
+            // The next incarnation may read data that is not yet durable.
             let delay = self.random.u64(50..3_000);
             self.at(delay, Event::PowerFails);
         }
@@ -235,7 +231,7 @@ impl World {
         }
     }
 
-    /// Somebody sets the clock; or the machine was asleep, and its monotonic clock runs on.
+    /// Steps the wall clock, or the monotonic clock as after a suspend.
     fn jump(&mut self, victim: usize) {
         let wall = self.random.i64(-3_600_000..3_600_000);
         let asleep = if self.random.bool() { self.random.i64(0..6_000) } else { 0 };
@@ -252,14 +248,14 @@ impl World {
         self.hand_in(leader, vec![input])
     }
 
-    /// Whether all that a machine has is on other disks as well, which can be read and are counted
-    /// on: the disk that was replaced last is known to be, and no broker is about to be
-    /// unregistered. Only then may its own be lost.
+    /// Returns whether a machine's disk can safely be lost. All its data must be on other readable,
+    /// eligible replicas, the last replaced disk must have caught up, and no unregistration may be
+    /// pending.
     pub(super) fn is_spare(&mut self, victim: usize) -> bool {
         let Some(image) = self.checker.metadata.newest() else { return false };
         let id = victim as i32;
         let others_have = |key: Key, of: &PartitionImage| {
-            // One whose folder was removed has not said so yet, perhaps.
+            // A replica may not have reported its removed directory yet.
             let has_log = |member: &i32| self.end_at(*member as usize, &key).is_some();
             of.isr.iter().any(|member| *member != id && has_log(member))
         };
@@ -290,7 +286,8 @@ impl World {
         spare
     }
 
-    /// Where a disk was replaced others fail, too, now and then: the empty one is asked first.
+    /// Sometimes fails other machines after a disk replacement, so that the empty one is contacted
+    /// first.
     pub(super) fn and_others(&mut self, victim: usize) {
         if self.random.u8(..3) > 0 {
             return;
@@ -342,8 +339,8 @@ impl World {
         }
     }
 
-    /// Somebody copies a disk, or puts a copy back: of an earlier life of the broker, or of the
-    /// same. Whoever may have voted must not be given an old disk: it would break its word.
+    /// Snapshots a disk, or restores a snapshot from this or an earlier incarnation. Nodes that may
+    /// have voted are never restored, since they would forget their vote.
     pub(super) fn old_disk(&mut self) {
         if self.plan.machines == self.plan.controllers {
             return;
@@ -379,8 +376,8 @@ impl World {
         self.and_others(victim);
     }
 
-    /// Somebody empties the folder of the metadata of a broker that is down. It must not start: the
-    /// disk still has the name under which it has voted.
+    /// Empties a stopped broker's metadata directory. It must fail to start, because the disk keeps
+    /// the identity under which it voted.
     pub(super) fn empty_dir(&mut self, victim: usize) {
         if !self.is_spare(victim) {
             return;
@@ -427,8 +424,8 @@ impl World {
         }
     }
 
-    /// Somebody removes one partition's folder of a broker that is down, or all of them. Those that
-    /// no checkpoint speaks of stay: nobody could know that they were there.
+    /// Removes one or all partition directories of a stopped broker. Those in no checkpoint are
+    /// kept, since their loss would be undetectable.
     pub(super) fn remove_dirs(&mut self, victim: usize) {
         if !self.is_spare(victim) {
             return;
@@ -456,8 +453,8 @@ impl World {
         self.and_others(victim);
     }
 
-    /// A partition's folder cannot be read for a while. If its log could not be opened it waits
-    /// until somebody starts the broker anew.
+    /// Makes a partition directory temporarily unreadable. A log that fails to open stays offline
+    /// until a restart.
     pub(super) fn fail_reads(&mut self, victim: usize) {
         if !self.is_spare(victim) {
             return;
@@ -474,7 +471,7 @@ impl World {
         self.at(delay, Event::Repaired(victim));
     }
 
-    /// A group of machines and clients with the victim in it is on its own.
+    /// Isolates a group of machines and clients that includes the victim.
     pub(super) fn split(&mut self, victim: usize, until: u64) {
         let all = self.machines.len();
         let everybody = all + self.clients.len() + 1;
@@ -488,7 +485,7 @@ impl World {
         self.network.split(&group, everybody, until);
     }
 
-    /// Single links break, one way.
+    /// Cuts individual links in one direction.
     pub(super) fn cut_some(&mut self, victim: usize, until: u64) {
         let deaf = self.random.bool();
         for other in 0..self.machines.len() + self.clients.len() {
@@ -500,15 +497,15 @@ impl World {
         self.say(|| format!("{victim} is {} until {until}", if deaf { "deaf" } else { "mute" }));
     }
 
-    /// Two machines hear nothing of one another for so long.
+    /// Partitions two machines from each other for `ms`.
     pub(super) fn cut_off(&mut self, one: usize, other: usize, ms: u64) {
         if !self.healed {
             self.network.cut_both(one, other, self.now() + ms);
         }
     }
 
-    /// Followers do not reach a leader. When it is alone somebody raises the minimum, or takes a
-    /// follower for gone, or does nothing; then the leader dies.
+    /// Isolates a leader, optionally raises the minimum ISR or unregisters a follower, then kills
+    /// the leader.
     pub(super) fn leave_alone(&mut self) {
         let newest = self.checker.metadata.newest();
         let partition = newest.and_then(|image| image.partition(DATA_TOPIC, 0));
@@ -544,14 +541,13 @@ impl World {
         matches!(message, Message::Fetch { .. }) && !self.healed && self.alone.is_some_and(waits)
     }
 
-    /// Lies in wait for one of the moments.
+    /// Arms one of the triggers.
     pub(super) fn lie_in_wait(&mut self) {
         self.ambush = Some(if self.random.bool() { Ambush::Join } else { Ambush::Fetch });
     }
 
-    /// Whether the message is the one that was waited for. It arrives late then: after the follower
-    /// has come back with an empty disk, which cannot fetch yet; and the leader may not live much
-    /// longer.
+    /// Returns whether the message triggers the fault. If so, it is delayed until the follower has
+    /// restarted with an empty disk but cannot fetch yet. The leader may be killed soon after.
     pub(super) fn springs(&mut self, from: usize, to: usize, message: &Message) -> bool {
         let Some(ambush) = self.ambush else { return false };
         if ambush == Ambush::Echo {
@@ -573,8 +569,8 @@ impl World {
             return false;
         }
         self.ambush = None;
-        // The empty disk is registered once the session of its predecessor has ended; a leader
-        // proposes anew before long.
+        // The empty disk registers once the old session expires. A leader soon repeats its
+        // proposal.
         let delay = match ambush {
             Ambush::Join => self.random.u64(SESSION_MS..SESSION_MS + 450),
             Ambush::Fetch | Ambush::Echo => self.random.u64(SESSION_MS + 200..SESSION_MS + 2_000),
@@ -591,12 +587,12 @@ impl World {
         true
     }
 
-    /// Has a copy of the message arrive late, if it is the one that was waited for: the follower
-    /// hears nothing meanwhile, is in sync no more, and is asked to lead.
+    /// Redelivers a matching message late. Meanwhile the follower is isolated, leaves the ISR and
+    /// is asked to lead.
     fn echoes(&mut self, leader: usize, to: usize, message: &Message) {
         let Some(joins) = self.joining(leader, message).filter(|_| !self.healed) else { return };
         self.ambush = None;
-        // It joins; then it takes as long as a follower may lag until the leader sees that it is
+        // After the follower joins, the leader needs the maximum lag time to notice that it is
         // gone.
         let (joined, lag) = (self.random.u64(30..150), MAX_LAG_MS as u64);
         let delay = joined + self.random.u64(lag + 100..2 * lag + 500);
@@ -607,7 +603,7 @@ impl World {
         self.at(elected, Event::Drain(self.all_but(joins)));
     }
 
-    /// A broker that a leader wants to be in sync, and which was not.
+    /// Returns the broker that the message adds to the ISR.
     fn joining(&self, leader: usize, message: &Message) -> Option<usize> {
         let Message::Call { call: Call::Alter { changes, .. }, .. } = message else { return None };
         let image = &self.machines[leader].process.as_ref()?.applied;
@@ -620,11 +616,12 @@ impl World {
         added.and_then(|id| usize::try_from(id).ok()).filter(|id| *id < self.machines.len())
     }
 
-    /// From now on it acts on no metadata for a while.
+    /// Suspends metadata application on `victim`.
     pub(super) fn fall_behind(&mut self, victim: usize) {
         let overtaken = self.random.bool();
         let victim = self.data_leader().filter(|_| overtaken).unwrap_or(victim);
-        // Whoever overtakes it and dies is fenced at the end of a session, and it leads again.
+        // The interim leader dies and is fenced when its session expires. Then the victim leads
+        // again.
         let least = if overtaken { SESSION_MS + 1_000 } else { 100 };
         let behind = self.random.u64(least..4_500);
         let until = self.now() + behind;
@@ -633,7 +630,7 @@ impl World {
         if !overtaken {
             return;
         }
-        // Who leads next may not have all that the victim has.
+        // The next leader may lack some of the victim's records.
         let next = self.random.usize(..self.machines.len());
         self.network.cut(victim, next, self.now() + 400);
         let taken = self.random.u64(20..350);
@@ -645,7 +642,7 @@ impl World {
         self.at(end, Event::Ambushed(victim));
     }
 
-    /// Who leads in its place is gone again.
+    /// Kills the interim leader.
     pub(super) fn overtaker_dies(&mut self, victim: usize) {
         if let Some(leader) = self.data_leader().filter(|leader| *leader != victim) {
             self.ambushed(leader);
@@ -658,7 +655,7 @@ impl World {
         usize::try_from(leader).ok()
     }
 
-    /// It dies, at the wrong moment.
+    /// Kills the machine at the critical moment.
     pub(super) fn ambushed(&mut self, machine: usize) {
         let runs = !self.healed && self.machines[machine].process.is_some();
         if runs && (!self.plan.one_at_a_time() || self.is_spare(machine)) {
@@ -677,8 +674,8 @@ impl World {
         let Some((leader, mut others)) = isr else { return };
         self.random.shuffle(&mut others);
         let [first, second, ..] = others[..] else { return };
-        // For so long what is written reaches the first alone. Who hears nothing for longer is in
-        // sync no more.
+        // For this long, writes reach only the first replica. Longer isolation would shrink the
+        // ISR.
         let alone = self.random.u64(20..MAX_LAG_MS as u64 / 2);
         self.say(|| format!("{first} shall inherit from {leader}, and {second} from {first}"));
         self.network.cut_both(leader, second, self.now() + alone + 200);
@@ -686,7 +683,7 @@ impl World {
         self.at(alone, Event::Drain(self.all_but(first)));
     }
 
-    /// The heir leads: it is alone with what it has, clients ask it, and it leads no longer.
+    /// Isolates the interim leader, lets clients query it, then moves leadership away.
     pub(super) fn inherits(&mut self, machine: usize, key: Key) {
         let Some(Heir { first, second }) = self.heir.filter(|heir| heir.first == machine) else {
             return;

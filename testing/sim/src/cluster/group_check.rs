@@ -1,4 +1,4 @@
-//! [`GroupChecker`]: what members of groups must never see.
+//! [`GroupChecker`]: checks group invariants.
 //!
 //! [`Owners`]: who has which partition in groups with the new protocol.
 //!
@@ -25,7 +25,7 @@ use super::world::World;
 /// `offsets.retention.minutes`, in milliseconds.
 pub(super) const RETENTION_MS: i64 = 400;
 
-/// A generation, as its members have been told of it.
+/// A generation as observed by its members.
 #[derive(Debug, Default)]
 struct Generation {
     /// When the first member was given its partitions.
@@ -33,14 +33,14 @@ struct Generation {
     assigned: BTreeMap<Str, Vec<i32>>,
 }
 
-/// What the run has shown of groups so far.
+/// Tracks group history and checks its invariants.
 #[derive(Debug, Default)]
 pub(super) struct GroupChecker {
     /// By group and generation.
     generations: BTreeMap<(usize, i32), Generation>,
-    /// What members have asked to have committed.
+    /// Requested offset commits.
     asked: BTreeSet<Offset>,
-    /// Of groups with the new protocol.
+    /// Ownership in new-protocol groups.
     pub(super) owners: Owners,
     pub(super) positions: Positions,
     /// Assignments that members were given.
@@ -48,7 +48,7 @@ pub(super) struct GroupChecker {
 }
 
 impl GroupChecker {
-    /// A member is given partitions: always the same ones in a generation, and nobody else's.
+    /// Checks that assignments are stable and disjoint within a generation.
     pub(super) fn assigned(
         &mut self,
         now: u64,
@@ -80,13 +80,12 @@ impl GroupChecker {
         Ok(())
     }
 
-    /// A member asks for an offset to be committed.
+    /// Records an offset commit request.
     pub(super) fn asks_to_commit(&mut self, offset: Offset) {
         self.asked.insert(offset);
     }
 
-    /// A member is told of an offset of a topic: somebody has committed it for this topic, and not
-    /// for another of the same name.
+    /// Checks that a fetched offset was committed for this topic id, not just its name.
     pub(super) fn is_told(&self, offset: Offset) -> Result<(), String> {
         if self.asked.contains(&offset) {
             return Ok(());
@@ -98,8 +97,7 @@ impl GroupChecker {
         ))
     }
 
-    /// An offset is committed that a coordinator took at a time: not from who knew an older
-    /// generation than others did then.
+    /// Checks that a commit was not accepted from an already superseded generation.
     pub(super) fn commits(
         &self,
         group: usize,
@@ -116,22 +114,21 @@ impl GroupChecker {
     }
 }
 
-/// What members were told that they have.
+/// Assignments sent to members.
 #[derive(Debug, Default)]
 pub(super) struct Owners {
     /// By group, epoch and partition.
     told: BTreeMap<(usize, i32, Key), Str>,
-    /// By group and partition: when clients got it, in order.
+    /// Assignment times and clients in order, by group and partition.
     got: BTreeMap<(usize, Key), Vec<(u64, usize)>>,
-    /// By group and partition: until when it waits for a static member that is away, and for which
-    /// client.
+    /// Deadline and client of each reservation for an absent static member, by group and partition.
     kept: BTreeMap<(usize, Key), (u64, usize)>,
-    /// How often a partition went to another member.
+    /// Number of partition moves between members.
     pub(super) moves: u32,
 }
 
 impl Owners {
-    /// A member has partitions in an epoch, and nobody else has them in it.
+    /// Records a member's partitions and checks that they have no other owner in this epoch.
     pub(super) fn has(
         &mut self,
         (group, epoch): (usize, i32),
@@ -150,17 +147,16 @@ impl Owners {
         Ok(())
     }
 
-    /// A static member is away, and told so: its partitions wait for it at least until then.
+    /// Reserves partitions at least until `until` for a static member whose temporary leave was
+    /// acknowledged.
     pub(super) fn keep(&mut self, until: u64, group: usize, client: usize, of: &BTreeSet<Key>) {
         self.kept.extend(of.iter().map(|key| ((group, *key), (until, client))));
     }
 
-    /// It comes back.
     pub(super) fn is_back(&mut self, client: usize) {
         self.kept.retain(|_, (_, of)| *of != client);
     }
 
-    /// A client gets partitions.
     pub(super) fn got(
         &mut self,
         now: u64,
@@ -184,8 +180,7 @@ impl Owners {
         Ok(())
     }
 
-    /// An offset is committed that a coordinator took at a time: not from a client that had lost
-    /// the partition to another before.
+    /// Checks that the client had not lost the partition when the coordinator accepted its commit.
     pub(super) fn commits(&self, taken: &Taken) -> Result<(), String> {
         let Some(owners) = self.got.get(&(taken.group, taken.key)) else { return Ok(()) };
         match owners.iter().rfind(|(at, _)| *at < taken.at) {
@@ -198,7 +193,7 @@ impl Owners {
     }
 }
 
-/// Where the newest acknowledged offsets are in the log of groups.
+/// Log positions of the latest acknowledged offset commits.
 #[derive(Debug, Default)]
 pub(super) struct Positions {
     /// By group and partition, then by the epoch of the coordinator that acknowledged it.
@@ -206,14 +201,13 @@ pub(super) struct Positions {
 }
 
 impl Positions {
-    /// An offset is acknowledged by the coordinator of this epoch.
     pub(super) fn acknowledge(&mut self, epoch: i32, taken: &Taken) {
         let of = self.acknowledged.entry((taken.group, taken.key)).or_default();
         let newest = of.entry(epoch).or_insert(taken.log_offset);
         *newest = taken.log_offset.max(*newest);
     }
 
-    /// The coordinator of this epoch tells a group the offset that stands at this place of the log.
+    /// Checks the offset at log position `place`, returned by the coordinator of `epoch`.
     fn told(&self, epoch: i32, (group, key): (usize, Key), place: i64) -> Result<(), String> {
         let known = self.acknowledged.get(&(group, key));
         let newest = known.and_then(|of| of.range(..=epoch).map(|(_, place)| *place).max());
@@ -228,8 +222,7 @@ impl Positions {
 }
 
 impl World {
-    /// A coordinator is about to give a member partitions: no other member of the group has any of
-    /// them still.
+    /// Checks that no other member still owns the partitions about to be assigned.
     pub(super) fn partitions_are_given(
         &mut self,
         machine: usize,
@@ -250,7 +243,7 @@ impl World {
         let hosted = process.partitions.get(&key);
         let Some(of) = hosted.and_then(|hosted| hosted.coordinator.as_ref()) else { return };
         let name = group_name(member.group);
-        // One that others have succeeded knows of nobody who has come since.
+        // A replaced coordinator does not know about newer members.
         if !self.checker.is_newest(&key, of.epoch) {
             return;
         }
@@ -276,7 +269,7 @@ impl World {
         }
     }
 
-    /// A coordinator is about to tell a group its offsets.
+    /// Checks the offsets that a coordinator is about to return.
     pub(super) fn positions_are_told(&mut self, machine: usize, coordinator: &Key, group: usize) {
         let Some(process) = &self.machines[machine].process else { return };
         let hosted = process.partitions.get(coordinator);
@@ -286,7 +279,7 @@ impl World {
             let Some(topic_id) = topic_of(&process.applied, &self.plan, lane) else { continue };
             let (topic, index) = self.plan.lane(lane);
             let told = of.groups.offset(&group_name(group), (topic, Some(&topic_id)), index);
-            // One that has expired is none.
+            // Expired offsets are absent.
             if let Some(told) = told {
                 let key = (group, (topic_id, index));
                 let positions = &self.checker.groups.positions;
@@ -297,19 +290,19 @@ impl World {
     }
 }
 
-/// What the records of a partition of `__consumer_offsets` say about when offsets were forgotten.
+/// Offset expirations recorded in a partition of `__consumer_offsets`.
 #[derive(Debug, Default)]
 pub(super) struct Expiries {
     /// By group, topic and partition: when it was committed last, and for which topic.
     newest: BTreeMap<(Str, Str, i32), (i64, Uuid)>,
-    /// When there was something to say about a member, by group: of those with the new protocol.
+    /// Time of the last member record of each new-protocol group.
     members: BTreeMap<Str, i64>,
-    /// Those that went too early, unless their topic was deleted.
+    /// Offsets removed early, which is valid only if their topic was deleted.
     early: Vec<(Uuid, String)>,
 }
 
 impl Expiries {
-    /// Takes the next record, which was written at this time of its coordinator's clock.
+    /// Processes the next record. `written_ms` is on the coordinator's clock.
     pub(super) fn take(&mut self, entry: &Entry, written_ms: i64) {
         let Entry::Offset { group, topic, partition, committed } = entry else { return };
         let key = (group.clone(), topic.clone(), *partition);
@@ -328,8 +321,7 @@ impl Expiries {
         }
     }
 
-    /// Takes note of a record about a member. The offsets of its group stay as long as it has one,
-    /// and then for the whole time again.
+    /// Processes a member record. Offset retention starts only when the group becomes empty.
     pub(super) fn see_member(&mut self, key: &Bytes, is_tombstone: bool, written_ms: i64) {
         let mut decoder = Decoder::new(key.clone());
         match decoder.i16() {
@@ -339,7 +331,7 @@ impl Expiries {
                     self.members.insert(member.group_id, written_ms);
                 }
             }
-            // It goes on as a classic group, whose members have no records of their own.
+            // The group continues as a classic group, which has no per-member records.
             Ok(GroupKey::RECORD_TYPE) if is_tombstone => {
                 if let Ok(group) = GroupKey::decode(&mut decoder, 0) {
                     self.members.remove(&group.group_id);
@@ -349,7 +341,7 @@ impl Expiries {
         }
     }
 
-    /// Whether all that was forgotten had expired, or was of a topic that does not exist any more.
+    /// Checks that every removed offset had expired or belonged to a deleted topic.
     pub(super) fn check(&self, exists: impl Fn(&Uuid) -> bool) -> Result<(), String> {
         let early = self.early.iter().find(|(topic_id, _)| exists(topic_id));
         early.map_or(Ok(()), |(_, what)| Err(what.clone()))

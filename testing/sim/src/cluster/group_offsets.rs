@@ -1,14 +1,13 @@
 //! The offsets of groups: committed and read, as `broker::group::offsets` does around
 //! [`groups::Coordinator`].
 //!
-//! Offsets that are forgotten: they have expired, or their topics are deleted. As `broker::group`
-//! does it around [`groups::Coordinator`].
+//! Removes expired offsets and those of deleted topics, as `broker::group` does with
+//! [`groups::Coordinator`].
 //!
-//! A coordinator whose log cannot be committed to its end: what lies before can be read, as
-//! `broker::group::load` has it.
+//! Read-only mode for a coordinator that cannot commit its log tail, modelled on
+//! `broker::group::load`.
 //!
-//! The offsets that groups commit in transactions, as `broker::group::transactional` deals with
-//! them.
+//! Transactional offset commits, modelled on `broker::group::transactional`.
 
 use std::sync::Arc;
 
@@ -34,7 +33,7 @@ use super::{COMMIT_MS, Mistake};
 /// `offsets.retention.check.interval.ms`.
 const SWEEP_MS: u64 = 250;
 
-/// A mistake on purpose: newer offsets that wait for their replicas do not count.
+/// Injected bug: ignores newer offsets that await replication.
 fn expired_of_committed(groups: &Groups, now: Now) -> Vec<KeyValue> {
     let expiry = Expiry {
         now_ms: now.wall_ms,
@@ -53,8 +52,8 @@ fn expired_of_committed(groups: &Groups, now: Now) -> Vec<KeyValue> {
 }
 
 impl World {
-    /// As `broker::group::operations` tells them: what was committed for a topic of before is not
-    /// this one's.
+    /// Returns offsets, excluding those of a deleted topic with the same name, as
+    /// `broker::group::operations` does.
     pub(super) fn offsets_of(
         &self,
         machine: usize,
@@ -76,8 +75,7 @@ impl World {
         (0..self.plan.lanes()).filter_map(offset).collect()
     }
 
-    /// What the coordinator is given for a commit; `None` if this broker does not know one of the
-    /// topics.
+    /// Builds a commit request, or returns `None` if a topic is unknown to this broker.
     pub(super) fn commit_request(
         &self,
         machine: usize,
@@ -179,7 +177,7 @@ impl World {
         self.carry_out(machine, key, outputs, Some(taken));
     }
 
-    /// Offsets of deleted topics go, as `broker::group` has it when it sees a new image.
+    /// Removes the offsets of deleted topics, as `broker::group` does on a new image.
     pub(super) fn forget_offsets(&mut self, machine: usize, deleted: &[(Str, Uuid)]) {
         let Some(process) = self.process(machine) else { return };
         let mut tombstones = Vec::new();
@@ -194,11 +192,11 @@ impl World {
         }
     }
 
-    /// Offsets expire, as `broker::group` looks for them now and then; not after everything is
-    /// healed, so that the end is quiet.
+    /// Periodically expires offsets, as `broker::group` does. Stops after healing so that the
+    /// cluster quiesces.
     pub(super) fn sweep_offsets(&mut self, machine: usize, key: Key) {
         let (now, hasty) = (self.group_now(machine), self.has(Mistake::ExpiresByWhatIsCommitted));
-        // The members of an app do not say which topics they read.
+        // An app's members do not report their subscriptions.
         let keeps_all = self.healed || !self.plan.app_topics.is_empty();
         let Some(process) = self.process(machine) else { return };
         let applied = Arc::clone(&process.applied);
@@ -211,10 +209,10 @@ impl World {
             true => expired_of_committed(&coordinator.groups, now),
             false => coordinator.groups.expired(now, RETENTION_MS).unwrap_or_default(),
         };
-        // A group that is forgotten counts its generations anew, which the checks would take for
-        // two groups of one name.
+        // A deleted group restarts its generations, which the checks would treat as two groups with
+        // one name.
         let offsets = expired.into_iter().filter(|(key, _)| {
-            // Transactional producers count on theirs.
+            // Transactional producers rely on their offsets.
             matches!(record::decode(key, None, 0), Ok(record::Entry::Offset { group, .. }) if group.starts_with('g'))
         });
         self.write_tombstones(machine, key, offsets.collect());
@@ -224,10 +222,10 @@ impl World {
         self.write_tombstones(machine, key, missing);
     }
 
-    /// Nobody waits for them: the next sweep finds again what could not be written. One by one, as
-    /// segments are small here.
+    /// Writes tombstones one at a time, because segments are small. Does not wait: the next sweep
+    /// retries failures.
     fn write_tombstones(&mut self, machine: usize, key: Key, mut tombstones: Vec<KeyValue>) {
-        // The groups are in no order.
+        // Sort for determinism.
         tombstones.sort();
         for tombstone in tombstones {
             let Some(coordinator) = self.coordinator(machine, &key) else { return };
@@ -236,8 +234,8 @@ impl World {
         }
     }
 
-    /// After `offsets.commit.timeout.ms` without enough replicas in sync, what is committed is
-    /// shown.
+    /// Serves the committed state after `offsets.commit.timeout.ms` without enough in-sync
+    /// replicas.
     pub(super) fn show_committed(&mut self, machine: usize, key: Key) -> Result<(), String> {
         let now = self.group_now(machine);
         let Some(process) = self.process(machine) else { return Ok(()) };
@@ -252,7 +250,7 @@ impl World {
             return Ok(());
         }
         let log = hosted.replica.log();
-        // A disk that stops is met again by whoever needs it more.
+        // A later disk operation will handle the failure.
         let Ok(batches) = hosted.batches(log.start_offset(), log.end_offset()) else {
             return Ok(());
         };
@@ -261,8 +259,8 @@ impl World {
         coordinator.show(&batches, committed_end, now, &image)
     }
 
-    /// Whether a coordinator that changes nothing can say what a group has committed: all that its
-    /// predecessors may have answered.
+    /// Returns whether a read-only coordinator has all of a group's offsets that its predecessors
+    /// may have acknowledged.
     pub(super) fn shows_offsets(&mut self, machine: usize, key: &Key, group: usize) -> bool {
         let stale = self.has(Mistake::ShowsOldOffsets);
         let Some(process) = &mut self.machines[machine].process else { return false };
@@ -281,7 +279,6 @@ impl World {
         shows
     }
 
-    /// Commits offsets within a transaction.
     pub(super) fn commit_within(
         &mut self,
         machine: usize,
@@ -346,9 +343,9 @@ impl World {
         self.append_checked(machine, key, &batch, Check::Coordinator(shown))
     }
 
-    /// What a group has committed for a partition. A coordinator that is cut off may not know yet
-    /// that another has succeeded it, and gives old offsets, as in Kafka: nobody is given these
-    /// here, because producers could not go on from them.
+    /// Returns a group's committed offset for a partition. As in Kafka, a partitioned coordinator
+    /// may not know it has been replaced and has stale offsets. These are never returned here,
+    /// because producers could not resume from them.
     pub(super) fn stable_offset(
         &mut self,
         machine: usize,

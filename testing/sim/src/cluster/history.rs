@@ -9,7 +9,7 @@ use super::coordinator::Offset;
 use super::hosted::Hosted;
 use super::keyed::Keyed;
 
-/// A batch that some leader has called committed.
+/// A batch that a leader has committed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Committed {
     next: i64,
@@ -20,7 +20,7 @@ struct Committed {
     producer: Option<((i64, i16), i32)>,
 }
 
-/// A partition, as the run has shown it so far.
+/// The observed history of a partition.
 #[derive(Debug, Default)]
 pub(super) struct History {
     /// By first offset.
@@ -28,25 +28,24 @@ pub(super) struct History {
     pub(super) end: i64,
     /// High watermark of each leadership: machine and epoch.
     marks: BTreeMap<(usize, i32), i64>,
-    /// Producers number what they write here.
+    /// Whether producers use sequence numbers.
     pub(super) has_sequences: bool,
-    /// Of a topic that may have had a predecessor, whose transactional producers go on with their
-    /// numbers.
+    /// Whether the topic may have been recreated, with transactional producers continuing their
+    /// sequences.
     pub(super) is_recreated: bool,
     /// The next sequence of each producer in each epoch, and where its last batch is.
     sequences: BTreeMap<(i64, i16), (i32, i64)>,
-    /// What members were told is committed, and the epoch that this was in or after.
+    /// Acknowledged offset commits, each with a lower bound on its epoch.
     pub(super) offsets: BTreeSet<(Offset, i32)>,
-    /// Who led in which epoch.
+    /// The leader of each epoch.
     pub(super) epochs: BTreeMap<i32, usize>,
-    /// The epoch of the last unclean election: whoever led before it may have committed what is
-    /// lost.
+    /// Epoch of the last unclean election. Earlier commits may be lost.
     unclean_epoch: i32,
-    /// The furthest end that an unclean election has taken back.
+    /// The highest end offset rolled back by an unclean election.
     end_before: i64,
-    /// Of a partition that is compacted.
+    /// Per-key history of a compacted partition.
     pub(super) keyed: Keyed,
-    /// CRCs of what unclean elections have lost.
+    /// CRCs of batches lost in unclean elections.
     lost: BTreeSet<u32>,
 }
 
@@ -61,12 +60,12 @@ impl History {
         self.sequences.get(&producer).map(|(next, _)| *next)
     }
 
-    /// How far a replica that does not lead may believe records to be committed.
+    /// Returns the highest valid high watermark of a follower.
     pub(super) fn believable_end(&self) -> i64 {
         self.end.max(self.end_before)
     }
 
-    /// A leader takes everything up to `mark` for committed. Gives what it did before.
+    /// Records a leader's high watermark and returns the previous one.
     pub(super) fn marked(&mut self, leadership: (usize, i32), mark: i64) -> i64 {
         self.marks.insert(leadership, mark).unwrap_or(0)
     }
@@ -80,12 +79,12 @@ impl History {
         self.keyed.commit(batch)
     }
 
-    /// A leader, whose log starts at `start`, takes a batch for committed.
+    /// Records a batch committed by a leader whose log starts at `start`.
     pub(super) fn commit(&mut self, batch: &Batch, epoch: i32, start: i64) -> Result<(), String> {
         let header = batch.header();
         let base = header.base_offset;
         if epoch < self.unclean_epoch {
-            // It does not know yet that others have gone on without it.
+            // This leader does not yet know that it was replaced.
             self.lost.insert(header.crc);
             return Ok(());
         }
@@ -149,8 +148,7 @@ impl History {
         before.map_or(0, |batch| batch.next)
     }
 
-    /// The leader of an unclean election begins: what it has is what there is, and the rest of what
-    /// was committed is lost.
+    /// Resets the history to the log of an uncleanly elected leader, marking the rest as lost.
     pub(super) fn start_over(&mut self, hosted: &Hosted, unclean_epoch: i32) -> Result<(), String> {
         if unclean_epoch <= self.unclean_epoch {
             return Ok(());
@@ -179,7 +177,7 @@ impl History {
         Ok(())
     }
 
-    /// All that was committed before an epoch is in a log.
+    /// Checks that a log has all records committed before `epoch`.
     pub(super) fn is_in(&self, hosted: &Hosted, epoch: i32) -> Result<(), String> {
         let needed = self.committed_before(epoch);
         let end = hosted.replica.log().end_offset();

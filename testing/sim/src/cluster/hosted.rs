@@ -1,8 +1,8 @@
 //! [`Hosted`]: a partition's replica in a process, and who waits for it.
 //!
-//! What is read of a replica's log.
+//! Reads from a replica's log.
 //!
-//! Who waits until records are committed.
+//! Operations waiting for records to be committed.
 
 use std::cell::Cell;
 
@@ -35,38 +35,38 @@ pub(super) struct Hosted {
     pub(super) flushing: Vec<FlushPlan>,
     pub(super) waits: Vec<CommitWait>,
     pub(super) coordinator: Option<Coordinator>,
-    /// Of a partition of `__transaction_state`.
+    /// Set for partitions of `__transaction_state`.
     pub(super) transactions: Option<Box<Transactions>>,
     /// Only the newest record of each key has to be there.
     pub(super) is_compacted: bool,
     /// A rewritten segment that waits to take the place of others.
     pub(super) compacted: Option<Compacted>,
-    /// Failed in a row, and until when it is left alone.
+    /// Consecutive failures and the backoff deadline.
     pub(super) failing: (u32, u64),
     pub(super) isr_wanted: bool,
-    /// The disk has failed a read since this was last looked at.
+    /// Whether a read has failed since the last check.
     pub(super) read_failed: Cell<bool>,
-    /// Which of its replication is limited.
+    /// Replication throttling flags.
     pub(super) marks: Marks,
-    /// Under which epoch it leads since which offset.
+    /// The leader epoch and its start offset.
     pub(super) led_from: (i32, i64),
 }
 
-/// What became of a batch.
+/// The result of an append.
 #[derive(Debug)]
 pub(super) enum Appended {
     New { base: i64, end: i64, changed: replica::Changed },
     Duplicate { base: i64, end: i64 },
 }
 
-/// What is looked at in a batch before it is appended, as `broker::partition` does.
+/// Validation before an append, mirroring `broker::partition`.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Check {
     /// Sequence numbers, and that the transaction was verified.
     Client(Option<Verification>),
     /// The same without sequence numbers.
     Coordinator(Option<Verification>),
-    /// A marker, of the end of a transaction by this version.
+    /// A transaction marker and its transaction version.
     Marker(TransactionMarker, i8),
 }
 
@@ -78,7 +78,7 @@ impl Appended {
     }
 }
 
-/// What a producer is told whose batch must not be appended.
+/// Maps a sequence error to its error code.
 pub(super) fn refusal(error: SequenceError) -> ErrorCode {
     match error {
         SequenceError::OldEpoch { .. } => ErrorCode::INVALID_PRODUCER_EPOCH,
@@ -118,8 +118,8 @@ impl Hosted {
         self.topic == transactions::TRANSACTIONS_TOPIC
     }
 
-    /// As `broker::partition::hosted` does: admitted, its sequence looked at, appended. `forgetful`
-    /// plants a bug: what was replicated before this leadership has left no trace of its producers.
+    /// Admits, sequence-checks and appends a batch, mirroring `broker::partition::hosted`.
+    /// `forgetful` plants a bug that drops producer state replicated before this epoch.
     pub(super) fn append(
         &mut self,
         (bytes, check): (&Bytes, Check),
@@ -176,7 +176,7 @@ impl Hosted {
         }
     }
 
-    /// As [`Hosted::read`], for others: a failure is remembered.
+    /// Like [`Hosted::read`], but serves a request and records any failure.
     pub(super) fn serve_read(
         &self,
         offset: i64,
@@ -186,7 +186,7 @@ impl Hosted {
         self.served(self.read(offset, max_bytes, committed))
     }
 
-    /// Likewise of those whose transactions have ended.
+    /// Serves records of completed transactions and records any failure.
     pub(super) fn serve_read_stable(
         &self,
         offset: i64,
@@ -204,7 +204,7 @@ impl Hosted {
         })
     }
 
-    /// Whole batches from `offset` on, up to the end or to what is committed.
+    /// Reads whole batches from `offset` to the log end or the high watermark.
     pub(super) fn read(
         &self,
         offset: i64,
@@ -273,7 +273,6 @@ pub(super) fn record_batch(wall_ms: i64, records: &[KeyValue]) -> Option<Bytes> 
     builder.build().ok()
 }
 
-/// Who is told when records are committed.
 #[derive(Debug, Clone)]
 pub(super) struct CommitWait {
     pub(super) from: usize,
@@ -284,30 +283,37 @@ pub(super) struct CommitWait {
     pub(super) what: Waited,
 }
 
-/// What is waited for.
 #[derive(Debug, Clone)]
 pub(super) enum Waited {
-    /// A producer's batch. `was_fenced`: another instance of this one had taken its place when the
-    /// leader appended it.
-    Produced { was_fenced: Option<Producer> },
-    /// Records of groups, under the coordinator of this epoch.
-    Group { epoch: i32, write: WriteId, commit: Option<Taken> },
-    /// Records of transactional ids, under the coordinator of this epoch.
-    Transaction { epoch: i32, write: u64 },
-    /// The end of this producer's transaction.
-    Marker { producer_id: i64, is_commit: bool },
+    /// A producer's batch. `was_fenced` is set if the producer was already fenced when the leader
+    /// appended it.
+    Produced {
+        was_fenced: Option<Producer>,
+    },
+    /// Group records written in this coordinator epoch.
+    Group {
+        epoch: i32,
+        write: WriteId,
+        commit: Option<Taken>,
+    },
+    /// Transaction state records written in this coordinator epoch.
+    Transaction {
+        epoch: i32,
+        write: u64,
+    },
+    Marker {
+        producer_id: i64,
+        is_commit: bool,
+    },
 }
 
-/// An offset that a coordinator has taken from a member.
+/// A member's offset commit, accepted by a coordinator.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Taken {
     pub(super) group: usize,
     pub(super) generation: i32,
     pub(super) key: Key,
-    /// Where its record is.
     pub(super) log_offset: i64,
-    /// Its number.
     pub(super) client: usize,
-    /// When.
     pub(super) at: u64,
 }

@@ -26,7 +26,7 @@ pub(super) struct Keyed {
 }
 
 impl Keyed {
-    /// A batch is committed that nobody has seen before.
+    /// Records a newly committed batch.
     pub(super) fn commit(&mut self, batch: &Batch) -> Result<(), String> {
         let header = batch.header();
         if let Some(marker) = TransactionMarker::of(batch) {
@@ -70,7 +70,7 @@ impl Keyed {
         !self.aborted.contains(&offset) && undecided.all(|of| *of != offset)
     }
 
-    /// Whether what is left of a batch is what was committed.
+    /// Checks that a batch's remaining records match the committed ones.
     pub(super) fn has(&self, batch: &Batch) -> Result<(), String> {
         for (offset, said) in said(batch)? {
             if self.records.get(&offset) != Some(&said) {
@@ -80,9 +80,8 @@ impl Keyed {
         Ok(())
     }
 
-    /// Whether these batches have the newest record of each key, as far as it is before `mark`:
-    /// compaction goes by what is committed, so that a later record which is lost again has
-    /// replaced nothing.
+    /// Checks that the batches keep each key's latest record before `mark`. Compaction considers
+    /// only committed records, since later ones may be lost.
     pub(super) fn are_kept(&self, batches: &[Batch], mark: i64) -> Result<(), String> {
         let mut found = BTreeSet::new();
         for batch in batches {
@@ -115,7 +114,7 @@ impl Keyed {
     }
 }
 
-/// Markers have no keys of their own, and go by other rules.
+/// Skips markers, which have no user keys and follow other rules.
 fn said(batch: &Batch) -> Result<Vec<(i64, Said)>, String> {
     if batch.header().is_control() {
         return Ok(Vec::new());

@@ -1,8 +1,8 @@
-//! A broker's life, as `broker::cluster::lifecycle` leads it: it registers, catches up, is
-//! unfenced, keeps saying that it is there, and gives its leaderships away before it stops.
+//! Registration, catch-up, unfencing, heartbeats and controlled shutdown, mirroring
+//! `broker::cluster::lifecycle`.
 //!
-//! A controlled stop, as `broker::cluster::lifecycle` has it: leaderships go first, then logs are
-//! closed.
+//! Controlled shutdown, modelled on `broker::cluster::lifecycle`: transfers leadership, then closes
+//! the logs.
 
 use storage::Writes;
 
@@ -12,12 +12,12 @@ use super::event::{Event, Task};
 use super::message::{Call, Reply};
 use super::world::World;
 
-/// Longest wait for an answer, a change of controller included.
+/// Request timeout, allowing for controller failover.
 const REQUEST_MS: u64 = 2_000;
 const REGISTER_BACKOFF_MS: u64 = 100;
 /// Pause between heartbeats of a broker that waits for something.
 pub(super) const EAGER_MS: u64 = 20;
-/// A stop waits so long for a controller to answer at all, and so long for leaderships to move.
+/// Shutdown timeouts: for any controller response, and for leadership transfer.
 const UNANSWERED_STOP_MS: u64 = 1_500;
 const STOP_MS: u64 = 6_000;
 
@@ -30,7 +30,7 @@ impl World {
             broker: machine as i32,
             incarnation: process.incarnation,
             directory,
-            // Within one life nothing is lost.
+            // No data is lost within one incarnation.
             previous_epoch: if known >= 0 { known } else { process.previous_epoch },
         };
         self.call(machine, call, Purpose::Register, REQUEST_MS);
@@ -55,13 +55,13 @@ impl World {
         Ok(())
     }
 
-    /// One heartbeat, when this broker acts by an image that holds its registration.
+    /// Sends a heartbeat once the applied image contains this broker's registration.
     pub(super) fn beat(&mut self, machine: usize) -> Result<(), String> {
         let Some(process) = self.process(machine) else { return Ok(()) };
         let id = machine as i32;
         let epoch = process.broker_epoch;
-        // As `broker::cluster::caught_up`: the registration may have been taken back before it was
-        // seen, and the answer will say so.
+        // As in `broker::cluster::caught_up`, the registration may have been removed before it was
+        // seen. The response reports that.
         let known = process.applied.broker(id);
         let registered = process.opened && known.is_some_and(|broker| broker.epoch >= epoch);
         let passed = i64::try_from(process.applied.offset()).is_ok_and(|offset| offset >= epoch);
@@ -75,7 +75,7 @@ impl World {
         Ok(())
     }
 
-    /// The disk takes no writes any more, or takes them again: the controller hears of it at once.
+    /// Notifies the controller immediately when the disk's writability changes.
     pub(super) fn report_writes(&mut self, machine: usize) -> Result<(), String> {
         let Some(process) = self.process(machine) else { return Ok(()) };
         if process.broker_epoch >= 0 && process.stopping.is_none() {
@@ -133,7 +133,7 @@ impl World {
 }
 
 impl World {
-    /// An administrator stops the broker as it should be done.
+    /// Starts a controlled shutdown.
     pub(super) fn stop(&mut self, machine: usize) -> Result<(), String> {
         let now = self.now();
         let Some(process) = self.process(machine) else { return Ok(()) };
@@ -146,7 +146,7 @@ impl World {
             return self.close(machine);
         }
         self.say(|| format!("{machine} is to stop"));
-        // The heartbeat that is due does the rest; it may be a while away.
+        // Heartbeats drive the shutdown, and the next one may not be due for a while.
         self.beat(machine)
     }
 
@@ -159,7 +159,7 @@ impl World {
         let now = self.now();
         let Some(process) = self.process(machine) else { return Ok(()) };
         match reply {
-            // Somebody else is this broker by now: nothing is left to give away.
+            // Another process has registered this broker id, so there is no leadership to transfer.
             Some(Reply::Heartbeat(Err(_))) => return self.close(machine),
             Some(Reply::Heartbeat(Ok(answer))) if stopping && answer.should_shut_down => {
                 return self.close(machine);
@@ -175,7 +175,7 @@ impl World {
         Ok(())
     }
 
-    /// The end of a stop: logs closed, checkpoints written, the epoch noted.
+    /// Closes the logs, writes checkpoints and persists the broker epoch.
     fn close(&mut self, machine: usize) -> Result<(), String> {
         self.say(|| format!("{machine} stops"));
         let (_, wall) = self.clocks(machine);
@@ -183,8 +183,7 @@ impl World {
         if let Some(process) = self.process(machine) {
             let mut all_closed = true;
             for hosted in process.partitions.values_mut() {
-                // A flush under way ends first: it has taken the leader epochs that are to be
-                // written.
+                // Finish running flushes first: they hold the leader epochs to be written.
                 for plan in hosted.flushing.drain(..) {
                     all_closed &= plan.run().is_ok();
                 }
@@ -196,7 +195,7 @@ impl World {
             if all_closed && written.is_ok() {
                 let _ = process.log_dir.mark_clean(epoch);
             }
-            // A thread that is about to cut a log does not hear of the stop.
+            // A thread about to truncate a log is unaware of the shutdown.
             let cuts = process.fetchers.values_mut().filter_map(|fetcher| fetcher.cut.take());
             for (key, truncation) in cuts.filter(|_| cuts_late) {
                 if let Some(hosted) = process.partitions.get_mut(&key) {

@@ -1,12 +1,12 @@
 //! [`Machine`]: a disk and clocks, and the process that runs on it.
 //!
-//! How a machine starts its process from what is on its disk.
+//! Process startup from on-disk state.
 //!
-//! How a machine opens its node of the metadata quorum.
+//! Startup of a machine's metadata quorum node.
 //!
 //! [`Process`]: a broker, voter or observer of the quorum, that runs on a machine.
 //!
-//! Machines and their processes start and go down.
+//! Machine and process startup and crashes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -39,50 +39,47 @@ use crate::seams::{AnyConfig, Seeded};
 
 /// 2026, in milliseconds since 1970.
 const WALL_MS: i64 = 1_780_000_000_000;
-/// What is kept free for the metadata, in proportion to logs of some kilobytes.
+/// Space reserved for metadata, scaled to logs of a few kilobytes.
 const RESERVE_BYTES: u64 = 3_000;
-/// Log files that a process keeps open: fewer than it has, so that all the time one is closed for
-/// another.
+/// Open log file limit, low enough to force constant eviction.
 const KEPT_FILES: usize = 3;
 pub(super) const CLUSTER_ID: &str = "simulated";
 
-/// A machine with its disk and clocks.
 #[derive(Debug)]
 pub(super) struct Machine {
     pub(super) id: usize,
     pub(super) directory_id: Uuid,
     pub(super) disk: SimDisk,
-    /// A copy of the disk that an administrator has made.
+    /// An administrator's backup of the disk.
     pub(super) backup: Option<SimDisk>,
     /// `None` while it is down.
     pub(super) process: Option<Process>,
-    /// Where the logs ended that its last process had open.
+    /// End offsets of the logs that the last process had open.
     pub(super) ends: Ends,
-    /// Raised by every start: what an earlier life wanted is of no use.
+    /// Incremented on each start, to invalidate the previous process's events.
     pub(super) life: u64,
-    /// Raised by every new deadline of the quorum's node.
+    /// Incremented for each new deadline of the quorum node.
     pub(super) alarm: u64,
     pub(super) paused_until: u64,
-    /// Until then it does not act on metadata.
+    /// Metadata is not applied until this time.
     pub(super) behind_until: u64,
-    /// The offset of the image that this life's quorum node published last.
+    /// Offset of the last image published by this process's quorum node.
     pub(super) published: u64,
-    /// Syncs take this long.
+    /// Duration of a sync.
     pub(super) sync_ms: u64,
-    /// Never goes back, but may be fast or slow.
+    /// A monotonic clock that may drift.
     pub(super) time: MachineClock,
-    /// What people set.
+    /// Manual adjustment of the wall clock.
     pub(super) wall_offset_ms: i64,
-    /// The disk is another than the one before, and not known to be whole again.
+    /// Whether the disk was replaced and is not yet known to have caught up.
     pub(super) replaced: bool,
-    /// The epoch in which the administrator last asked for its broker to be unregistered: that may
-    /// still happen, however late.
+    /// Broker epoch of the last unregister request, which may take effect arbitrarily late.
     pub(super) unregistered_in: Option<i64>,
-    /// The folder of the metadata was emptied: it must not start.
+    /// Whether the metadata directory was emptied, in which case startup must fail.
     pub(super) emptied: bool,
-    /// Partitions' folders that somebody has removed.
+    /// Partition directories removed externally.
     pub(super) removed: BTreeSet<(String, i32)>,
-    /// Whether it may begin a cluster: with its first disk alone.
+    /// Whether it may bootstrap a cluster, which requires its original disk.
     pub(super) founding: Founding,
     pub(super) seed: u64,
 }
@@ -116,10 +113,9 @@ impl Machine {
         machine
     }
 
-    /// An empty disk in place of the old one.
     pub(super) fn new_disk(&mut self, random: &mut fastrand::Rng) {
         self.disk = SimDisk::new(random.u64(..));
-        // Nothing can go wrong with an empty disk that works.
+        // Cannot fail on a healthy, empty disk.
         let identity = self.identity(Seeded(random.fork()));
         self.directory_id = identity.map_or(Uuid::ZERO, |identity| identity.directory_id);
         (self.backup, self.emptied) = (None, false);
@@ -144,7 +140,7 @@ impl Machine {
         WALL_MS + self.time.at(now) as i64 + self.wall_offset_ms
     }
 
-    /// What it is about, for who follows a run.
+    /// Describes the machine's state for the trace.
     pub(super) fn state(&self) -> String {
         let Some(process) = &self.process else { return format!("{} is down", self.id) };
         let mut out = format!("{}: altering {}", self.id, process.altering);
@@ -163,7 +159,7 @@ impl Machine {
         out
     }
 
-    /// Starts the process. The disk may refuse: then it is tried again later.
+    /// Starts the process. Startup is retried later after a disk error.
     pub(super) fn start(
         &mut self,
         now: u64,
@@ -252,7 +248,7 @@ impl Machine {
         let founding = if again { Founding::Allowed } else { self.founding };
         let mut initial_voters = plan.initial_voters.clone();
         if again {
-            // A broker names itself with the disk that it has.
+            // A broker identifies itself with its current directory id.
             let own = initial_voters.iter_mut().filter(|voter| voter.id == self.id as i32);
             own.for_each(|voter| *voter = self.replica());
         }
@@ -281,7 +277,7 @@ impl Machine {
         let opened = QuorumNode::open_as(founding, config, schema, disk, &dir, now, limits);
         let mut node = opened.map_err(|e| format!("machine {}: {e}", self.id))?;
         if self.founding == Founding::Forbidden {
-            // Who replaces a disk says where the cluster is: the founders may all be gone.
+            // A replaced disk needs bootstrap contacts, since all initial voters may be gone.
             node.add_contacts(0..plan.machines as i32);
         }
         match bug {
@@ -293,16 +289,16 @@ impl Machine {
     }
 }
 
-/// What becomes of a log that could not be opened.
+/// The state of a log that could not be opened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Offline {
-    /// The disk has no room.
+    /// The disk is full.
     Waits,
-    /// There is room again.
+    /// Disk space is available again.
     MayOpen,
-    /// Its folder is gone, with records, and the controller does not know yet.
+    /// The directory and its records are gone, and the controller does not know yet.
     Lost,
-    /// It cannot be read. The next process opens it, if it can.
+    /// Retried only after a restart.
     Unreadable,
 }
 
@@ -311,55 +307,55 @@ pub(super) enum Offline {
 pub(super) struct Process {
     pub(super) quorum: QuorumNode,
     pub(super) log_dir: LogDir,
-    /// Whether the disk takes writes, as this process has found.
+    /// Tracks whether the disk accepts writes.
     pub(super) gate: Arc<Mutex<WriteGate>>,
     pub(super) reserve: Arc<Reserve>,
-    /// The disk is full, and is looked at now and then.
+    /// Whether the full disk is being probed periodically.
     pub(super) probing: bool,
     pub(super) epoch_file: EpochFile,
     pub(super) incarnation: Uuid,
-    /// `min.insync.replicas` of its own configs.
+    /// `min.insync.replicas` from the static config.
     pub(super) started_with: usize,
-    /// What the folder remembers, -1 for nothing.
+    /// The broker epoch stored on disk, or -1.
     pub(super) previous_epoch: i64,
     /// -1 until it is registered.
     pub(super) broker_epoch: i64,
-    /// The newest committed image, and the one that is acted on.
+    /// The newest committed image, which may not have been applied yet.
     pub(super) newest: Arc<MetadataImage>,
     pub(super) applied: Arc<MetadataImage>,
     pub(super) applying: bool,
-    /// Logs are opened.
+    /// Whether the logs have been opened.
     pub(super) opened: bool,
     pub(super) serving: bool,
-    /// Wants to stop, since.
+    /// Start time of the controlled shutdown.
     pub(super) stopping: Option<u64>,
-    /// When the controller last answered a heartbeat of the stop.
+    /// Time of the last heartbeat response during shutdown.
     pub(super) stop_answered: u64,
     pub(super) partitions: BTreeMap<Key, Hosted>,
-    /// The partitions that housekeeping has still to look at, as they were when it began.
+    /// Partitions remaining in this housekeeping pass, as of its start.
     pub(super) to_clean: Vec<Key>,
-    /// Partitions that have left, and that housekeeping or a flush still holds.
+    /// Removed partitions still held by housekeeping or a flush.
     pub(super) former: BTreeMap<Key, Hosted>,
     /// Partitions whose logs could not be opened.
     pub(super) offline: BTreeMap<Key, Offline>,
-    /// Partitions that this process takes no notice of (a mistake on purpose).
+    /// Partitions ignored because of an injected bug.
     pub(super) unnoticed: BTreeSet<Key>,
-    /// Folders that were out of the way when this process had looked through what it found.
+    /// Stray directories found by the startup scan.
     pub(super) strays: Vec<String>,
     pub(super) fetchers: BTreeMap<i32, Fetcher>,
     pub(super) calls: BTreeMap<u64, PendingCall>,
     pub(super) polls: Vec<Poll>,
     /// Markers that coordinators here have sent.
     pub(super) marking: BTreeMap<u64, Marking>,
-    /// What waits until a transaction's coordinator has agreed.
+    /// Appends awaiting transaction verification.
     pub(super) verifying: BTreeMap<u64, Verifying>,
-    /// How fast followers are filled that are not in sync.
+    /// Leader-side replication throttle.
     pub(super) sending: Mutex<Rates>,
-    /// How fast this broker's own replicas are.
+    /// Follower-side replication throttle.
     pub(super) taking: Mutex<Rates>,
-    /// Proposals of in-sync replicas are under way.
+    /// Whether an ISR change is in flight.
     pub(super) altering: bool,
-    /// The controller is being told that replicas hold nothing.
+    /// Whether a report of lost replicas is in flight.
     pub(super) withdrawing: bool,
     pub(super) isr_due: bool,
     pub(super) next_id: u64,
@@ -371,7 +367,7 @@ impl Process {
         self.next_id
     }
 
-    /// What the image that is acted on says of a broker, as far as a leader needs it.
+    /// Returns a broker's registration from the applied image.
     pub(super) fn registration(&self, id: i32) -> Option<replica::Registration> {
         let broker = self.applied.broker(id)?;
         Some(replica::Registration { epoch: broker.epoch, in_service: broker.is_active() })
@@ -392,7 +388,7 @@ impl World {
             self.say(|| format!("{machine} cannot start: {what}"));
             let of = &mut self.machines[machine];
             if of.emptied {
-                // As it should be: now it is given a disk of its own name.
+                // The failure is expected. Give the machine a disk with a new identity.
                 self.replace_disk(machine, 500);
                 return Ok(());
             }
@@ -416,13 +412,13 @@ impl World {
         self.hand_in(machine, vec![Input::Tick])
     }
 
-    /// A machine or its process has stopped in the middle of a call on its disk.
+    /// Handles a machine or process crash during a disk call.
     pub(super) fn die_in_call(&mut self, machine: usize) {
         let power = self.machines[machine].disk.loses_power();
         self.die(machine, power);
     }
 
-    /// A machine goes down: the process alone, or with the power; it comes back later.
+    /// Kills the process or cuts the power, and schedules a restart.
     pub(super) fn die(&mut self, machine: usize, power: bool) {
         self.machines[machine].replaced |= self.plan.one_at_a_time();
         self.say(|| format!("{machine} dies{}", if power { " of a power failure" } else { "" }));
@@ -439,7 +435,7 @@ impl World {
             let ends = process.partitions.iter();
             of.ends.extend(ends.map(|(key, hosted)| (*key, hosted.replica.log().end_offset())));
         }
-        // What is drawn up of the machine's earlier life is void.
+        // Invalidate events scheduled by the previous process.
         of.life += 1;
         if power {
             of.disk.crash();

@@ -9,36 +9,34 @@ use super::client::{ANSWER_MS, Kind};
 use super::message::{Ask, GroupAnswer, Key, Message};
 use super::world::World;
 
-/// How long a join or sync is waited for: a rebalance waits for the others.
+/// JoinGroup and SyncGroup timeout. A rebalance waits for the other members.
 const REBALANCE_MS: u64 = 4_000;
 /// `heartbeat.interval.ms`.
 const BEAT_MS: u64 = 250;
-/// Signs of life after everything is healed.
+/// Heartbeats to send after healing.
 const LAST_BEATS: u32 = 3;
 
-/// A member of a group; every offset that it commits is greater by one than what was committed
-/// before.
+/// A group member that increments the committed offset by one with each commit.
 pub(super) struct Member {
     pub(super) group: usize,
-    /// Empty before a coordinator has given one.
+    /// Empty until assigned by a coordinator.
     id: Str,
     generation: i32,
     phase: Phase,
     assigned: Vec<i32>,
-    /// What is committed, as far as it knows.
+    /// Last known committed offsets.
     positions: BTreeMap<i32, (Uuid, i64)>,
     asked: Option<(u64, u64, Wanted)>,
     beat_at: u64,
     after_healing: u32,
 }
 
-/// How far it has come.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Phase {
     Out,
-    /// In a generation; the leader knows what to assign to whom.
+    /// Joined a generation. The leader holds the assignments.
     Joined(Vec<(Str, Vec<i32>)>),
-    /// It has its partitions, and does not know where to go on.
+    /// Has an assignment but no positions yet.
     Synced,
     In,
 }
@@ -51,7 +49,7 @@ enum Wanted {
     Beat,
     Leave,
     Commit(i32, Uuid, i64),
-    /// What is committed, without going back to it.
+    /// Fetches committed offsets without seeking to them.
     Look,
 }
 
@@ -70,15 +68,14 @@ impl Member {
         }
     }
 
-    /// The generation that it takes part in for good, with what it was assigned; `None` as long as
-    /// it has not settled.
+    /// Returns the final generation and assignment, or `None` until they are stable.
     pub(super) fn settled(&self) -> Option<(i32, &[i32])> {
         let done = self.phase == Phase::In && self.after_healing >= LAST_BEATS;
         done.then_some((self.generation, &self.assigned))
     }
 
-    /// What it asks next; `draw` is chance, `topics` tells the topic of each partition that is
-    /// there.
+    /// Returns the next request. `draw` is random, and `topics` gives each existing partition's
+    /// topic.
     fn next(
         &mut self,
         now: u64,
@@ -103,7 +100,7 @@ impl Member {
             Phase::In if draw.is_multiple_of(5) && self.after_healing < LAST_BEATS => {
                 (Wanted::Look, Ask::Offsets(None))
             }
-            // At the end there is silence, so that all replicas come to one end.
+            // Go idle at the end so that all replicas converge.
             Phase::In if self.after_healing >= LAST_BEATS => return None,
             Phase::In => {
                 let lane = *self.assigned.get(draw % self.assigned.len().max(1))?;
@@ -138,7 +135,7 @@ impl Member {
         self.phase = Phase::Synced;
     }
 
-    /// Takes a refusal; whether another may be the coordinator.
+    /// Handles an error and returns whether the coordinator may have moved.
     fn refused(&mut self, code: ErrorCode) -> bool {
         match code {
             ErrorCode::UNKNOWN_MEMBER_ID => {
@@ -255,7 +252,7 @@ impl World {
         Ok(())
     }
 
-    /// Somebody hears what a group has committed.
+    /// Checks committed offsets returned to a client.
     pub(super) fn offsets_are_told(
         &mut self,
         coordinator: Option<Key>,

@@ -1,4 +1,4 @@
-//! What goes over the simulated network.
+//! Messages on the simulated network.
 
 use std::sync::Arc;
 
@@ -17,10 +17,10 @@ use super::transaction_message::TransactionMessage;
 /// A partition.
 pub(super) type Key = (Uuid, i32);
 
-/// A message; `id` names a request at its sender, and comes back with the answer.
+/// A network message. `id` correlates a request with its response.
 #[derive(Debug, Clone)]
 pub(super) enum Message {
-    /// Of the quorum, encoded.
+    /// An encoded quorum request.
     QuorumRequest {
         id: u64,
         bytes: Bytes,
@@ -29,7 +29,7 @@ pub(super) enum Message {
         id: u64,
         bytes: Bytes,
     },
-    /// For the active controller.
+    /// A request to the active controller.
     Call {
         id: u64,
         call: Call,
@@ -38,7 +38,7 @@ pub(super) enum Message {
         id: u64,
         reply: Reply,
     },
-    /// A follower's fetch of everything that it has from one leader.
+    /// A follower's fetch of all partitions it replicates from one leader.
     Fetch {
         id: u64,
         broker_epoch: i64,
@@ -62,10 +62,9 @@ pub(super) enum Message {
         key: Key,
         leader_epoch: i32,
         offset: i64,
-        /// A follower may answer (KIP-392).
+        /// Allows fetching from a follower (KIP-392).
         elsewhere: bool,
     },
-    /// An administrator wants what is before an offset gone.
     DeleteRecords {
         key: Key,
         leader_epoch: i32,
@@ -84,7 +83,7 @@ pub(super) enum Message {
         id: u64,
         result: Result<i64, ErrorCode>,
     },
-    /// Of a member of a group, to its coordinator.
+    /// A group member's request to its coordinator.
     Group {
         id: u64,
         key: Key,
@@ -102,7 +101,7 @@ pub(super) enum Message {
     },
 }
 
-/// What a member of a group asks.
+/// A group member's request.
 #[derive(Debug, Clone)]
 pub(super) enum Ask {
     Join {
@@ -120,8 +119,7 @@ pub(super) enum Ask {
     Leave {
         member: Str,
     },
-    /// An offset of one of the partitions that clients look at, with the topic that the member
-    /// means.
+    /// Commits an offset for a workload partition, with the intended topic.
     Commit {
         member: Str,
         generation: i32,
@@ -131,11 +129,10 @@ pub(super) enum Ask {
     },
     /// Offsets of any topics.
     CommitAll(GroupOffsets),
-    /// What is committed; a member with the new protocol says who it is, and in which epoch.
+    /// Fetches committed offsets. A member using the new protocol sends its id and epoch.
     Offsets(Option<(Str, i32)>),
-    /// Of a member with the new protocol.
     Beat(Box<ConsumerGroupHeartbeatRequest>),
-    /// Of one that uses the classic protocol in the same group.
+    /// A request from a classic-protocol member of the same group.
     Classic(Box<super::subscriber::ClassicAsk>),
 }
 
@@ -143,26 +140,23 @@ pub(super) enum Ask {
 #[derive(Debug, Clone)]
 pub(super) struct GroupOffsets {
     pub(super) group: Str,
-    /// Empty, with the generation -1, for somebody who is no member.
+    /// Empty, with generation -1, for a non-member.
     pub(super) member: Str,
     pub(super) generation: i32,
     pub(super) offsets: Vec<(TopicPartition, i64)>,
 }
 
-/// What it is told.
 #[derive(Debug, Clone)]
 pub(super) enum GroupAnswer {
     Joined(JoinAnswer),
     Synced(SyncAnswer),
-    /// Of a heartbeat, a goodbye or a commit.
+    /// The result of a heartbeat, leave or commit.
     Code(ErrorCode),
     Beat(Box<ConsumerGroupHeartbeatResponse>),
-    /// By partition of those that clients look at, with the topic that they are of; -1 where
-    /// nothing is committed.
+    /// Topic id and committed offset (-1 if none) of each workload partition.
     Offsets(Result<Vec<(i32, Uuid, i64)>, ErrorCode>),
 }
 
-/// What a leader answers for one partition.
 #[derive(Debug, Clone)]
 pub(super) enum Part {
     Records { high_watermark: i64, start: i64, records: Bytes },
@@ -171,16 +165,15 @@ pub(super) enum Part {
     Error(ErrorCode),
 }
 
-/// What a consumer is answered.
 #[derive(Debug, Clone)]
 pub(super) struct Records {
     pub(super) high_watermark: i64,
-    /// The log's start: what is before is deleted.
+    /// The log start offset.
     pub(super) start: i64,
     pub(super) bytes: Bytes,
 }
 
-/// What brokers and clients ask the active controller for.
+/// A broker or client request to the active controller.
 #[derive(Debug, Clone)]
 pub(super) enum Call {
     Register {
@@ -203,13 +196,13 @@ pub(super) enum Call {
     },
     CreateTopics {
         topics: Vec<(String, Vec<Vec<i32>>)>,
-        /// `None`: what holds for all topics.
+        /// `None` uses the cluster default.
         min_isr: Option<usize>,
-        /// The data's topic has `unclean.leader.election.enable`.
+        /// Sets `unclean.leader.election.enable` on the data topic.
         any_leader: bool,
     },
     DeleteTopic(String),
-    /// How many partitions a topic shall have; the controller may choose where the new ones are.
+    /// Raises a topic's partition count. The controller may choose the placement.
     AddPartitions(MorePartitions),
     ProducerIds,
     Reassign(Reassignment),
@@ -226,18 +219,17 @@ pub(super) enum Call {
         value: Option<String>,
     },
     Unregister(i32),
-    /// Writes a number that nobody else writes.
+    /// Writes a unique number.
     Note(u64),
 }
 
-/// What it answers.
 #[derive(Debug, Clone)]
 pub(super) enum Reply {
-    /// Ask somebody else, or later.
+    /// Retry later or on another node.
     NotController,
-    /// The leadership ended, or the log refused: it may have been done.
+    /// Leadership was lost or the append failed. The request may have been applied.
     Unknown,
-    /// A rule of the controller is broken.
+    /// A controller invariant was violated.
     Broken(String),
     Registered(Result<i64, String>),
     Heartbeat(Result<HeartbeatAnswer, String>),

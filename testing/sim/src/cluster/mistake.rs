@@ -2,135 +2,132 @@
 
 use storage::planted::FirstSync;
 
-/// A mistake of a broker around its state machines.
+/// A bug injected into the broker code that drives the state machines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mistake {
-    /// A produce with acks=all is answered after the leader's append.
+    /// A produce with acks=all is acknowledged after only the leader's append.
     AnswersBeforeCommit,
-    /// A group's offset is answered after the coordinator's append.
+    /// An offset commit is acknowledged after only the coordinator's append.
     GroupAnswersEarly,
-    /// A new leader does not know the producers of records that it has replicated.
+    /// A new leader lacks the producer state of replicated records.
     ProducersForgotten,
     /// A group's coordinator serves before it has loaded what its predecessor wrote.
     CoordinatorServesUnloaded,
-    /// A node that lacks what was pruned is given no snapshot.
+    /// A node that needs pruned records receives no snapshot.
     NoSnapshots,
-    /// The folder remembers its registration although what was acknowledged may not be on the disk.
+    /// The broker epoch is persisted although acknowledged data may be unflushed.
     EpochNotedUnflushed,
-    /// Logs are opened by what the metadata said before this life's registration.
+    /// Logs are opened using metadata from before this process registered.
     OpensBeforeRegistered,
-    /// A produce that waits when its leader loses its leadership is answered as if it were
-    /// committed.
+    /// A pending produce is acknowledged when its leader loses leadership.
     LostLeaderAcknowledges,
-    /// A truncation is not made, only noted.
+    /// A truncation is recorded but not performed.
     NeverTruncates,
-    /// A follower gives consumers all that it has.
+    /// A follower serves uncommitted records to consumers.
     FollowerServesAll,
-    /// DeleteRecords takes away what is not committed.
+    /// DeleteRecords deletes uncommitted records.
     DeletesUncommitted,
-    /// A coordinator takes offsets of any generation.
+    /// A coordinator accepts offset commits from any generation.
     CommitsUnfenced,
-    /// A coordinator tells what its predecessor has written and nobody has committed.
+    /// A coordinator serves its predecessor's uncommitted writes.
     CoordinatorServesUncommitted,
-    /// An offset expires although a newer one waits for its replicas.
+    /// An offset expires while a newer one awaits replication.
     ExpiresByWhatIsCommitted,
-    /// A coordinator that cannot commit its log shows offsets although newer ones may have been
+    /// A coordinator that cannot commit its log serves offsets although newer ones may have been
     /// acknowledged.
     ShowsOldOffsets,
-    /// A topic's folder is what has its name, whichever topic that is.
+    /// Partition directories are matched by topic name instead of id.
     FoldersByName,
-    /// Clients are served what has the topic's name, whichever topic they mean.
+    /// Client requests are matched by topic name instead of id.
     ServesByName,
-    /// A topic that was deleted while the broker was down stays in its folder.
+    /// A topic deleted while the broker was down keeps its directory.
     DeletionForgotten,
-    /// Logs of a topic that was made anew are opened before those of its predecessor go.
+    /// A recreated topic's logs are opened before its predecessor's are removed.
     OpensBeforeRemoving,
-    /// What groups have committed for a deleted topic counts for its successor.
+    /// Offsets committed for a deleted topic apply to the recreated topic.
     OffsetsByName,
-    /// A throttle holds replicas back that are in sync.
+    /// In-sync replicas are throttled.
     InSyncThrottled,
-    /// What a throttle has held back is not asked for again.
+    /// Throttled fetches never resume.
     PauseNeverEnds,
     /// Partitions that are added to a topic are not hosted.
     AddedPartitionsIgnored,
-    /// A node whose disk was lost may begin a cluster again.
+    /// A node that lost its disk may bootstrap a new cluster.
     FoundsAgain,
-    /// A node goes on whose folder of the metadata was emptied.
+    /// A node starts although its metadata directory was emptied.
     EmptiedFolderAccepted,
-    /// What a process has written before it was killed is taken for durable by the next one.
+    /// A killed process's unsynced writes are treated as durable after a restart.
     FoundIsNotSynced,
-    /// A copy of a disk passes for the disk itself.
+    /// A copy of a disk is accepted as the original.
     CopyPassesForOriginal,
     /// Two flushes of one log may run at the same time.
     FlushesAtOnce,
-    /// A sync that failed is tried again, and the second one believed.
+    /// A failed sync is retried, and the second result is trusted.
     FailedSyncRetried,
-    /// Checkpoints are written of partitions as they were a moment ago, whichever topics there are
-    /// now.
+    /// Checkpoints use a stale partition list, ignoring topic changes.
     StaleCheckpoints,
-    /// Where a partition's folder was removed an empty log begins, although others count on what
-    /// was in it.
+    /// A removed partition directory is replaced with an empty log, although the cluster relies on
+    /// its data.
     RemovedFolderAccepted,
-    /// A log that cannot be read is put aside, and an empty one begins in its place.
+    /// An unreadable log is moved aside and replaced with an empty one.
     UnreadableLogReplaced,
-    /// Housekeeping goes on with a log whose folder is another topic's by now.
+    /// Housekeeping continues on a log whose directory now belongs to another topic.
     CleansAfterLeaving,
-    /// The checkpoints speak of partitions whose folders were removed.
+    /// Checkpoints list partitions whose directories were removed.
     RemovedStayInCheckpoints,
-    /// The names of a new log's files are not synced.
+    /// The directory entries of a new log's files are not synced.
     FileNamesUnsynced,
-    /// What says whose a new log's folder is is not synced.
+    /// A new log's topic id file is not synced.
     TopicIdUnsynced,
-    /// The name of a new log's folder is not synced.
+    /// A new log's entry in its parent directory is not synced.
     FolderNameUnsynced,
-    /// Compaction goes by records that are not committed.
+    /// Uncommitted records supersede older ones during compaction.
     CompactsUncommitted,
-    /// A compacted segment is not synced before it takes the place of others.
+    /// A compacted segment is not synced before it replaces the originals.
     CompactedUnsynced,
-    /// A member's heartbeat counts as if it had given back everything that it must.
+    /// Any heartbeat is treated as acknowledging all pending revocations.
     SilenceIsConsent,
-    /// What the members of a consumer group shall have is not written down.
+    /// A consumer group's target assignment is not persisted.
     TargetsUnwritten,
-    /// A static member that goes for a while is taken for one that has left.
+    /// A static member's temporary leave is treated as permanent.
     StaticMembersForgotten,
-    /// A group's offset is told although a transaction may replace it.
+    /// A group's offset is returned although an open transaction may replace it.
     UnstableOffsetsTold,
-    /// The end of a transaction is decided when it is in the log of its coordinator, and not when
-    /// it is committed.
+    /// A transaction's outcome takes effect when appended to the coordinator's log, before it is
+    /// committed.
     TransactionsDecidedEarly,
-    /// A coordinator of transactions begins without what its predecessors wrote.
+    /// A transaction coordinator starts without loading its log.
     TransactionsUnloaded,
-    /// A coordinator of transactions does nothing by the clock: neither ends a transaction that is
-    /// open for too long, nor tries again.
+    /// A transaction coordinator ignores timers, so it neither times out transactions nor retries.
     TransactionsNeverLate,
-    /// A partition takes records of transactions that their coordinators do not know of.
+    /// A partition accepts records of transactions unknown to their coordinators.
     TransactionsUnverified,
-    /// A partition takes a fenced producer's records, although the coordinator says who it is.
+    /// A partition accepts records from a producer that the coordinator reports as fenced.
     FencedTaken,
-    /// A marker is answered after the leader's append.
+    /// A marker is acknowledged after only the leader's append.
     MarkersAnsweredEarly,
-    /// A marker that a partition has refused counts as written.
+    /// A rejected marker is treated as written.
     MarkersSentOnce,
-    /// A new coordinator of transactions does not go on with those that were ending.
+    /// A new transaction coordinator does not complete prepared transactions.
     MarkersForgotten,
-    /// Readers that leave out what was aborted are given what is not decided.
+    /// `read_committed` consumers receive records of open transactions.
     ReadsUndecided,
-    /// Such readers are not told what was aborted.
+    /// `read_committed` consumers do not receive the list of aborted transactions.
     AbortedNotTold,
-    /// An offset that is committed in a transaction counts at once.
+    /// A transactional offset commit takes effect immediately.
     TransactionalOffsetsAtOnce,
-    /// Compaction goes by records whose transactions run.
+    /// Records of open transactions supersede older ones during compaction.
     CompactsUndecided,
-    /// A member of a consumer group is told what it has before that is committed.
+    /// A consumer group member receives its assignment before it is committed.
     AssignmentsToldEarly,
-    /// A coordinator takes offsets of consumers that have lost their partitions.
+    /// A coordinator accepts offset commits from consumers that have lost their partitions.
     SubscribersUnfenced,
-    /// A new coordinator never looks whether members that it has read back are still there.
+    /// A new coordinator never expires the sessions of members loaded from its log.
     SessionsForgotten,
 }
 
 impl Mistake {
-    /// All of them.
+    /// All variants.
     pub const ALL: [Mistake; 58] = [
         Mistake::AnswersBeforeCommit,
         Mistake::GroupAnswersEarly,
@@ -192,7 +189,7 @@ impl Mistake {
         Mistake::SessionsForgotten,
     ];
 
-    /// The sync of a log's first flush that is left out.
+    /// Returns the sync to skip in a log's first flush.
     pub(super) fn first_sync(self) -> Option<FirstSync> {
         match self {
             Mistake::FileNamesUnsynced => Some(FirstSync::FileNames),

@@ -1,11 +1,10 @@
-//! Whole clusters from a seed: every machine runs a node of the metadata quorum with its controller
-//! and the replicas that the metadata gives it, on one thread, over a simulated network, disks and
-//! clocks; producers, consumers, groups and an administrator use it; and everything that was
-//! promised to them is checked.
+//! Seeded, single-threaded cluster simulation. Each machine runs a metadata quorum node, a
+//! controller and its assigned replicas over a simulated network, disk and clock. Producers,
+//! consumers, groups and an administrator use the cluster, and all their guarantees are checked.
 //!
-//! | file | what |
+//! | file | purpose |
 //! |---|---|
-//! | `scenario`, `plan`, `transaction_plan`, `bug`, `mistake` | [`Scenario`]: what a run is about; how its cluster is made; [`Bug`]: mistakes on purpose |
+//! | `scenario`, `plan`, `transaction_plan`, `bug`, `mistake` | [`Scenario`]: a run's faults; cluster settings; [`Bug`]: injected bugs |
 //! | `world`, `event`, `report` | simulated time, the event loop and its statistics |
 //! | `machine`, `lifecycle` | disks, clocks, and broker startup, registration and shutdown |
 //! | `controller`, `apply` | the metadata quorum, and applying its images to replicas |
@@ -16,15 +15,14 @@
 //! | `client`, `producer`, `consumer`, `member`, `subscriber`, `admin` | clients |
 //! | `transaction_coordinator`, `transaction_partitions` | transactions on the broker |
 //! | `transaction_client`, `transaction_reader`, `transaction_message` | transactional clients |
-//! | `remote` | the cluster as clients see it that are written as `async` functions |
+//! | `remote` | the cluster interface for `async` clients |
 //! | `fault`, `faults` | fault kinds and their injection |
 //! | `check`, `history`, `elections`, `group_check`, `transaction_check` | safety checks |
 //! | `progress` | healing and liveness checks |
 //!
-//! The state machines are the product's own (`quorum`, `replica`, `groups`, `transactions`,
-//! `storage`); what is here stands for the executors of `broker`, with their rules and without
-//! their threads. A run has a time of faults, then everything is healed, and the cluster must get
-//! on within a bound.
+//! The state machines are production code (`quorum`, `replica`, `groups`, `transactions`,
+//! `storage`). This module models the executors in `broker` without threads. A run injects faults
+//! and then heals them. The cluster must then make progress within a deadline.
 
 mod admin;
 mod apply;
@@ -76,9 +74,9 @@ pub use scenario::Scenario;
 use crate::Violation;
 use world::World;
 
-/// How long faults go on, in milliseconds of the simulation's time.
+/// Duration of the fault phase, in simulated milliseconds.
 pub const FAULTS_MS: u64 = 15_000;
-/// How long the cluster has to get on after that.
+/// Time allowed for the cluster to recover after the fault phase.
 pub const HEAL_MS: u64 = 20_000;
 
 /// `broker.session.timeout.ms`.
@@ -92,19 +90,19 @@ const PRODUCE_MS: u64 = 700;
 /// `offsets.commit.timeout.ms`.
 const COMMIT_MS: u64 = 600;
 
-/// Of each topic of a Streams app.
+/// Partitions per topic of a Streams app.
 pub(crate) const APP_PARTITIONS: i32 = 2;
 const DATA_TOPIC: &str = "data";
-/// A topic that comes and goes while it is written and read.
+/// A topic that is deleted and recreated while in use.
 const CHURN_TOPIC: &str = "churn";
-/// Partitions that it has at most.
+/// Maximum partition count of the churn topic.
 const CHURN_PARTITIONS: i32 = 3;
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
-/// Runs a cluster of three to five brokers. With `trace` what happens is written to standard error.
+/// Runs a cluster of three to five brokers. With `trace`, writes events to standard error.
 ///
 /// # Errors
-/// The first broken promise; its step is the simulation's time in milliseconds.
+/// Returns the first invariant violation. Its step is the simulated time in milliseconds.
 pub fn run(
     scenario: Scenario,
     seed: u64,

@@ -11,61 +11,60 @@ use super::replication::Throttle;
 use super::transaction_plan::TransactionPlan;
 use super::{CHURN_PARTITIONS, CHURN_TOPIC, DATA_TOPIC, OFFSETS_TOPIC, Scenario};
 
-/// How many nodes vote.
 pub(super) const VOTERS: usize = 3;
 
-/// How a cluster is made.
 #[derive(Debug, Clone)]
 pub(super) struct Plan {
     pub(super) scenario: Scenario,
     pub(super) machines: usize,
-    /// The first so many have the controller's role; the others are brokers alone, and never vote.
+    /// Number of machines, counted from the first, with the controller role. The rest never vote.
     pub(super) controllers: usize,
-    /// The first so many found the cluster; whoever else shall vote is added.
+    /// Number of machines, counted from the first, that bootstrap the cluster. Other voters are
+    /// added later.
     pub(super) founders: usize,
-    /// What all nodes are started with for ever: the founders.
+    /// The bootstrap voters in every node's static configuration.
     pub(super) initial_voters: Vec<Voter>,
     pub(super) compact_from_bytes: u64,
-    /// Most bytes of one partition in a fetch.
+    /// Maximum bytes per partition in a fetch.
     pub(super) fetch_bytes: usize,
     pub(super) segment_bytes: u32,
-    /// How long a sync takes at most.
+    /// Maximum duration of a sync.
     pub(super) sync_ms: u64,
     /// One machine stays down after everything else is healed.
     pub(super) absence: Absence,
     pub(super) data_partitions: i32,
-    /// How fast replicas that are not in sync are filled, if that is bounded.
+    /// Replication throttle for out-of-sync replicas.
     pub(super) throttle: Option<Throttle>,
-    /// There is a topic that comes and goes.
+    /// Whether a topic is repeatedly deleted and recreated.
     pub(super) churns: bool,
     pub(super) replication_factor: usize,
-    /// `min.insync.replicas`, when nobody changes it.
+    /// The initial `min.insync.replicas`.
     pub(super) min_isr: usize,
-    /// What it may be changed to: what only one has may be lost with its disk.
+    /// Lower bound for changes, since a single copy may be lost with its disk.
     pub(super) least_min_isr: usize,
-    /// The machine whose own file has a minimum of 1, whatever the others' have.
+    /// A machine whose static config always has a minimum of 1.
     pub(super) lax: Option<usize>,
-    /// Topics are made with it, and not with what the brokers are started with.
+    /// Whether topics set the minimum explicitly instead of inheriting the static config.
     pub(super) topics_say_min_isr: bool,
     /// Leaders may be elected that lack committed records.
     pub(super) unclean: bool,
     pub(super) flush_before_ack: bool,
-    /// Partitions of groups are compacted.
+    /// Whether the offsets topic is compacted.
     pub(super) compacts: bool,
-    /// `retention.bytes` of the data; -1: no limit.
+    /// `retention.bytes` of the data topic, or -1 for no limit.
     pub(super) retention_bytes: i64,
-    /// Now and then somebody deletes the oldest records.
+    /// Whether the oldest records are occasionally deleted.
     pub(super) trims: bool,
     /// Consumers read from any replica.
     pub(super) follower_reads: bool,
-    /// Batches of one producer that may be on their way to a partition.
+    /// Maximum in-flight batches per producer and partition.
     pub(super) in_flight: usize,
     pub(super) producers: usize,
     pub(super) consumers: usize,
     pub(super) groups: usize,
-    /// In the last so many of them members use the new protocol.
+    /// Number of groups, counted from the last, that use the new protocol.
     pub(super) new_groups: usize,
-    /// Of each group.
+    /// Members per group.
     pub(super) members: usize,
     pub(super) transactions: TransactionPlan,
     /// The topics of a Streams app, each with [`super::APP_PARTITIONS`].
@@ -104,12 +103,12 @@ impl Plan {
         let machines = VOTERS + observers;
         let spare_controller = scenario.has(&[Fault::Voters]) && observers > 0 && random.bool();
         let replication_factor = if random.u8(..5) == 0 { 2 } else { 3 };
-        // What only one has may be lost with its disk.
+        // A single copy may be lost with its disk.
         let safe = scenario.has(&[LostDisk, OldDisk, PowerAndDisk]);
         let flush_before_ack = safe || random.u8(..3) > 0;
         let safe = safe || (!flush_before_ack && scenario.loses_power());
         let min_isr = if safe || random.u8(..3) > 0 { 2 } else { 1 };
-        // An unclean election may take back what others were compacted by.
+        // An unclean election may truncate records that superseded others during compaction.
         let compacts = !scenario.has(&[LostDisk, OldDisk, PowerAndDisk, Fault::Unclean])
             && scenario != Scenario::AnyLeader;
         let groups = random.usize(1..=2);
@@ -167,7 +166,7 @@ impl Plan {
         plan
     }
 
-    /// The cluster has a Streams app with these topics, and no other clients.
+    /// Makes a Streams app with these topics the cluster's only client.
     pub(super) fn host_app(&mut self, topics: Vec<Str>) {
         (self.producers, self.consumers, self.groups, self.new_groups) = (0, 0, 0, 0);
         (self.data_partitions, self.retention_bytes, self.trims) = (1, -1, false);
@@ -178,7 +177,6 @@ impl Plan {
         (self.transactions, self.app_topics) = (TransactionPlan::of_app(), topics);
     }
 
-    /// The topics that there shall be.
     pub(super) fn topics(&self) -> impl Iterator<Item = &str> {
         let churn = self.churns.then_some(CHURN_TOPIC);
         let transacts = self.transactions.ids > 0 || !self.app_topics.is_empty();
@@ -197,13 +195,13 @@ impl Plan {
         self.scenario == Scenario::AnyLeader
     }
 
-    /// How many partitions clients look at, whether they are there or not: those of the data, then
-    /// those of the topic that comes and goes.
+    /// Returns the number of workload partitions, existing or not: the data topic's, then the churn
+    /// topic's.
     pub(super) fn lanes(&self) -> i32 {
         self.data_partitions + if self.churns { CHURN_PARTITIONS } else { 0 }
     }
 
-    /// Topic and partition of one of them.
+    /// Returns the topic and index of a workload partition.
     pub(super) fn lane(&self, lane: i32) -> (&'static str, i32) {
         match lane - self.data_partitions {
             churn @ 0.. => (CHURN_TOPIC, churn),
@@ -216,14 +214,13 @@ impl Plan {
         self.has_streams_groups() || group + self.new_groups >= self.groups
     }
 
-    /// Whether that is the streams protocol, and not the consumer protocol.
+    /// Returns whether new-protocol groups are streams groups instead of consumer groups.
     pub(super) fn has_streams_groups(&self) -> bool {
         self.scenario == Scenario::StreamsGroups
     }
 
-    /// Whether consumers of a group may come back with the other protocol. The records of such a
-    /// change must fit into a segment, and the classic protocol would not follow topics that come
-    /// and go.
+    /// Returns whether a group's consumers may rejoin with the other protocol. The migration
+    /// records must fit in a segment, and classic members would not follow recreated topics.
     pub(super) fn migrates(&self, group: usize) -> bool {
         self.segment_bytes > 5_000
             && !self.churns
@@ -231,18 +228,18 @@ impl Plan {
             && !self.has_streams_groups()
     }
 
-    /// Some clusters do not let groups go back to the classic protocol.
+    /// Some clusters forbid downgrading groups to the classic protocol.
     pub(super) fn migration(&self) -> Migration {
         if self.members == 2 { Migration::Upgrade } else { Migration::Bidirectional }
     }
 
-    /// Whether records go that were committed.
+    /// Returns whether committed records may be deleted.
     pub(super) fn deletes(&self) -> bool {
         self.trims || self.retention_bytes >= 0
     }
 
-    /// What is acknowledged need not be on disks, and the power may fail: then every death counts
-    /// as the loss of the end of the logs (KIP-966), and what is committed survives one at a time.
+    /// Returns whether power failures can lose acknowledged, unsynced data. Every crash then counts
+    /// as losing the log tails (KIP-966), so committed data survives only one crash at a time.
     pub(super) fn one_at_a_time(&self) -> bool {
         !self.flush_before_ack && self.scenario.loses_power()
     }

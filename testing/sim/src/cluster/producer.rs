@@ -22,17 +22,17 @@ pub(super) struct Producer {
     lanes: Vec<Lane>,
 }
 
-/// What it sends to one partition.
+/// Per-partition producer state.
 #[derive(Default)]
 struct Lane {
-    /// The topic that this is about; another one of the same name begins anew.
+    /// The topic's id. The state is reset if the topic is recreated.
     topic_id: Option<Uuid>,
     next_sequence: i32,
     queue: VecDeque<Out>,
     written: usize,
     /// The sequence after the last that was acknowledged; 0 before the first.
     acknowledged: i32,
-    /// The offset of the batch before it.
+    /// Offset of the last acknowledged batch.
     acknowledged_at: i64,
     after_healing: u32,
 }
@@ -43,9 +43,9 @@ struct Out {
     bytes: Bytes,
     sequence: i32,
     crc: u32,
-    /// All the times that it was sent.
+    /// Request ids of all attempts.
     ids: Vec<u64>,
-    /// Sent again when this is over.
+    /// Retry deadline.
     until: u64,
 }
 
@@ -55,7 +55,7 @@ impl Producer {
         Self { id: None, asked: None, lanes }
     }
 
-    /// What it has not been told of may be there or not; from here on it is another producer.
+    /// Restarts as a new producer. Unacknowledged batches may or may not have been written.
     fn start_over(&mut self) {
         (self.id, self.asked) = (None, None);
         for lane in &mut self.lanes {
@@ -64,8 +64,8 @@ impl Producer {
         }
     }
 
-    /// Everything is sent and acknowledged, and something after everything was healed, to each
-    /// partition of a topic that is there.
+    /// Returns whether all batches are acknowledged, including some sent to each existing partition
+    /// after healing.
     pub(super) fn is_done(&self, topics: impl Fn(i32) -> Option<Uuid>) -> bool {
         let done = |lane: &Lane| lane.queue.is_empty() && lane.after_healing >= LAST_BATCHES;
         (0..).zip(&self.lanes).all(|(index, lane)| match topics(index) {
@@ -76,8 +76,7 @@ impl Producer {
 }
 
 impl Lane {
-    /// Batches since the first that is not acknowledged: a leader knows the last five again, no
-    /// more.
+    /// Counts batches since the first unacknowledged one. A leader deduplicates only the last five.
     fn window(&self) -> usize {
         self.queue.front().map_or(0, |first| self.written - first.number)
     }
@@ -114,7 +113,7 @@ impl World {
         }
     }
 
-    /// A new batch, when there may be one.
+    /// Creates a batch if the window allows.
     fn write(&mut self, client: usize, pid: i64, lane: usize) {
         let (healed, in_flight) = (self.healed, self.plan.in_flight);
         let churns = self.plan.lane(lane as i32).0 == CHURN_TOPIC;
@@ -123,8 +122,8 @@ impl World {
         let size = self.random.usize(1..60);
         let Kind::Producer(producer) = &mut self.clients[client].kind else { return };
         let of = &mut producer.lanes[lane];
-        // Messages overtake each other here, and a leader takes any sequence from a producer that
-        // it does not know: the first batch goes alone, as the first on a connection does.
+        // Send the first batch alone, as on a new connection: messages can be reordered, and a
+        // leader accepts any sequence from an unknown producer.
         let in_flight = if of.acknowledged > 0 { in_flight } else { 1 };
         if !wanted || of.window() >= in_flight || of.after_healing >= LAST_BATCHES {
             return;
@@ -132,10 +131,10 @@ impl World {
         let mut builder = BatchBuilder::new(Compression::None);
         for n in 0..count {
             let sequence = of.next_sequence + n as i32;
-            // What was written to a topic of before is not to be taken for this one's.
+            // Include the topic id to distinguish records of earlier topics with this name.
             let topic = of.topic_id.filter(|_| churns).map(|id| id.to_string()).unwrap_or_default();
             let value = format!("{pid}-{lane}-{topic}{sequence}-{:size$}", "");
-            // The timestamp is the producer's own business.
+            // The producer may choose any timestamp.
             if builder.append(1_780_000_000_000, None, Some(value.as_bytes()), &[]).is_err() {
                 return;
             }
@@ -151,7 +150,7 @@ impl World {
         of.queue.push_back(Out { number, bytes, sequence, crc, ids: Vec::new(), until: 0 });
     }
 
-    /// Sends what is due, in order: when a batch is sent again those after it come again, too.
+    /// Sends due batches in order. Retrying a batch also resends all later ones.
     fn send_lane(&mut self, client: usize, lane: usize) {
         let now = self.now();
         let Some((key, leader, _)) = self.clients[client].lane_leader(&self.plan, lane) else {
@@ -191,16 +190,16 @@ impl World {
         let Some((index, lane, at)) = found else { return Ok(()) };
         let Some(topic_id) = lane.topic_id else { return Ok(()) };
         let key = (topic_id, self.plan.lane(index as i32).1);
-        // An old batch was taken once more, as below, and a later leader that has both copies has
-        // answered with the first one.
+        // An old batch was accepted twice (see below), and a later leader with both copies returned
+        // the first.
         let next = pid.and_then(|pid| self.checker.next_sequence(&key, (pid, 0)));
         let went_back = next.is_some_and(|next| next < lane.acknowledged);
         match result {
             Ok(base) => {
                 let Some(out) = lane.queue.remove(at) else { return Ok(()) };
                 let sequence = out.sequence;
-                // A leader that knows nothing of the producer, because its records are deleted, has
-                // taken an old batch once more, and refuses all that comes after the newest.
+                // The leader lost the producer's state with its deleted records. It accepted an old
+                // batch again and now rejects new ones.
                 let again = sequence < lane.acknowledged && base > lane.acknowledged_at;
                 if sequence >= lane.acknowledged {
                     (lane.acknowledged, lane.acknowledged_at) = (sequence + 1, base);
@@ -215,10 +214,10 @@ impl World {
                 });
                 self.checker.acknowledge(key, base, out.crc)
             }
-            // A leader that knows nothing of a producer, because its records are deleted, takes any
-            // of its sequences, perhaps a late one, and none before it any more (KIP-360). Kafka's
-            // clients begin another epoch then. In any other case the leader is wrong, unless this
-            // batch has overtaken the one before it: it is sent until it is taken.
+            // A leader that lost a producer's state with its deleted records accepts any sequence,
+            // then rejects earlier ones (KIP-360). Kafka's clients bump the epoch in that case.
+            // Otherwise this is a leader bug, unless the batch overtook its predecessor, so retry
+            // until it is accepted.
             Err(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER)
                 if lane.acknowledged > lane.queue[at].sequence
                     || went_back

@@ -1,6 +1,6 @@
-//! What has to come about once everything is healed.
+//! Liveness checks after healing.
 //!
-//! The end of all faults, and who is missing even then.
+//! Clears all faults, optionally leaving one machine down.
 
 use protocol::Str;
 
@@ -17,7 +17,7 @@ use super::world::World;
 const STRAGGLER_MS: u64 = 7_000;
 
 impl World {
-    /// What is not as it should be at the end, if anything.
+    /// Describes an unmet end condition, if any.
     pub(super) fn open_ends(&self) -> Option<String> {
         self.machines_lack()
             .or_else(|| self.dirs_lack())
@@ -75,7 +75,7 @@ impl World {
         None
     }
 
-    /// All replicas end where all that is in them is committed.
+    /// Checks that all replicas have the same, fully committed log end offset.
     fn replicas_lack(&self, key: Key, replicas: &[i32]) -> Option<String> {
         let mut ends = Vec::new();
         for id in replicas {
@@ -150,7 +150,7 @@ impl World {
         })
     }
 
-    /// All members are of one generation, and have all partitions among them.
+    /// Checks that all members share a generation and together own all partitions.
     fn group_lacks(&self, group: usize) -> Option<String> {
         let settled: Vec<_> = self
             .clients
@@ -166,7 +166,7 @@ impl World {
         (!(same && all)).then(|| format!("group {group} is not one: {settled:?}"))
     }
 
-    /// Every partition has one owner.
+    /// Checks that every partition has one owner.
     fn subscribers_lack(&self, group: usize) -> Option<String> {
         let image = self.checker.metadata.newest()?;
         let key = |lane| Some((topic_of(image, &self.plan, lane)?, self.plan.lane(lane).1));
@@ -193,8 +193,8 @@ impl World {
         Some(process.partitions.get(&(topic.id, index))?.replica.log().end_offset())
     }
 
-    /// At the end every replica has all that was ever committed, and coordinators know the last of
-    /// each group.
+    /// Checks that every replica has all committed records and that coordinators have each group's
+    /// latest offsets.
     pub(super) fn check_logs(&self) -> Result<(), String> {
         for machine in &self.machines {
             let Some(process) = &machine.process else { continue };
@@ -202,7 +202,7 @@ impl World {
                 let id = machine.id as i32;
                 let newest = self.checker.metadata.newest();
                 if newest.is_none_or(|image| !image.hosts(id, &key.0, key.1)) {
-                    // It is about to learn that this is not its any more.
+                    // The broker is about to learn that it no longer hosts this replica.
                     continue;
                 }
                 let name = (machine.id, &hosted.topic, key.1);
@@ -223,13 +223,13 @@ impl World {
         Ok(())
     }
 
-    /// Every transaction is whole or nowhere, and its offset agrees.
+    /// Checks that every transaction is atomic, including its offset commit.
     pub(super) fn check_transactions(&mut self) -> Result<(), String> {
         let next = self.checker.transactions.next();
         let data = self.checker.metadata.newest().and_then(|image| image.topic(DATA_TOPIC));
         let (data, processes) = (data.map(|topic| topic.id), self.machines.iter());
         let mut hosted = processes.flat_map(|of| &of.process).flat_map(|of| of.partitions.values());
-        // A leader that was elected this moment does not know its groups yet.
+        // A newly elected leader has not loaded its groups yet.
         let coordinator = hosted.find_map(|of| of.coordinator.as_ref().filter(|of| of.loaded));
         for number in (0..self.plan.transactions.ids).filter(|_| coordinator.is_some()) {
             let group = Str::from(format!("t{number}"));
@@ -288,7 +288,7 @@ impl World {
             self.machines[machine].paused_until = 0;
             self.machines[machine].behind_until = 0;
             if self.machines[machine].disk.stops() {
-                // Whatever it was in the middle of, it ends here.
+                // Interrupt any operation in progress.
                 self.die_in_call(machine);
             }
             self.machines[machine].disk.cancel_stop();
@@ -309,14 +309,13 @@ impl World {
         Ok(())
     }
 
-    /// The machine that stays down, if one does and the others have all that it has.
+    /// Picks a machine to stay down, provided that the others have all its data.
     fn who_stays_away(&mut self) -> Option<usize> {
         let machine = self.random.usize(..self.machines.len());
         let may = match self.plan.absence {
             Absence::None => false,
             Absence::Straggler => self.voters_are_whole(),
-            // What a leader has asked of the controller is on its way, and may leave nobody in sync
-            // but itself.
+            // An in-flight ISR change may leave the leader as the only member.
             Absence::Gone => {
                 self.voters_are_whole()
                     && self.is_spare(machine)
@@ -327,8 +326,8 @@ impl World {
         may.then_some(machine)
     }
 
-    /// Whether all other machines are up, and the controller knows them so. Whoever registers anew
-    /// is in sync no more, and may have left that to the one that is gone.
+    /// Returns whether all other machines are up and known to the controller. A re-registering
+    /// broker leaves the ISR, possibly leaving only the lost machine in it.
     fn others_serve(&self, machine: usize) -> bool {
         let Some(image) = self.checker.metadata.newest() else { return false };
         self.machines.iter().filter(|of| of.id != machine).all(|of| {
@@ -354,8 +353,8 @@ impl World {
         self.absent == Some(machine) && self.plan.absence == Absence::Gone
     }
 
-    /// The last machine comes back. Its silence has not gone unnoticed, unless its vote was missing
-    /// too: another voter may have lost its disk.
+    /// Restarts the last machine. Its absence must have been detected, unless the quorum needed its
+    /// vote because another voter lost its disk.
     pub(super) fn straggler_comes(&mut self, machine: usize) -> Result<(), String> {
         let image = self.checker.metadata.newest();
         let broker = image.and_then(|image| image.broker(machine as i32));

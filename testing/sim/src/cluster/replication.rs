@@ -1,17 +1,16 @@
 //! Replication between leaders and followers.
 //!
-//! Following, as `broker::replication::fetcher` does it: one request after another to each leader.
+//! Follower fetching, mirroring `broker::replication::fetcher`: one request in flight per leader.
 //!
-//! What a follower takes of a leader's answer.
+//! Follower handling of fetch responses.
 //!
-//! Logs that a follower cuts or begins anew because its leader has others. As in
-//! `broker::partition::following`, the lock is let go between the steps, and who has hundreds of
-//! them is busy for long: anything may happen meanwhile.
+//! Follower log truncation and reset. As in `broker::partition::following`, the lock is released
+//! between steps, so other events may interleave.
 //!
-//! Who is in sync: leaders' proposals on their way to the controller, as `broker::replication::isr`
-//! sends them.
+//! Sends ISR changes to the controller, mirroring `broker::replication::isr`.
 //!
-//! Throttles of replication, as `broker::throttle` applies what [`replica::throttle`] decides.
+//! Replication throttling. Applies the decisions of [`replica::throttle`] as `broker::throttle`
+//! does.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -33,16 +32,15 @@ use super::hosted::Hosted;
 use super::message::{Call, Key, Message, Part, Reply};
 use super::world::World;
 
-/// Longest wait for an answer.
 const FETCH_TIMEOUT_MS: u64 = 400;
-/// Pause before a partition is asked for again that could not be fetched.
+/// Retry delay after a partition fetch error.
 pub(super) const BACKOFF_MS: u64 = 40;
 /// Longest wait for this machine's own disk before a fetch goes out without those partitions that
 /// are not flushed.
 const FLUSH_WAIT_MS: u64 = 500;
 /// How long a step takes at most when the disk has much else to do.
 const LONG_STEP_MS: u64 = 700;
-/// Longest wait for an answer, a change of controller included.
+/// Request timeout, allowing for controller failover.
 const ISR_TIMEOUT_MS: u64 = 2_000;
 /// Pause after proposals without effect.
 const ISR_BACKOFF_MS: u64 = 50;
@@ -50,27 +48,26 @@ const ISR_BACKOFF_MS: u64 = 50;
 /// Fetches from one leader.
 #[derive(Debug, Default)]
 pub(super) struct Fetcher {
-    /// The request that is under way, and what it asked for.
+    /// The in-flight request and its positions.
     pub(super) asked: Option<(u64, Vec<(Key, FetchPosition)>)>,
     /// Since when it waits for this machine's own disk.
     flushes_since: Option<u64>,
-    /// What is left of an answer, behind a log that is being cut.
+    /// The rest of a response, deferred by a truncation.
     pub(super) rest: VecDeque<(Key, FetchPosition, Part)>,
     pub(super) cut: Option<(Key, Truncation)>,
 }
 
 impl Fetcher {
-    /// Nothing is asked before the last answer is dealt with.
+    /// No fetch is sent until the previous response is processed.
     fn is_busy(&self) -> bool {
         self.asked.is_some() || self.cut.is_some()
     }
 }
 
-/// What an administrator has set.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Throttle {
     bytes_per_second: u64,
-    /// For all replicas (Kafka's lists with `*`), and not only for those that a reassignment adds.
+    /// Whether all replicas are throttled (Kafka's `*`), not only those added by a reassignment.
     listed: bool,
 }
 
@@ -79,12 +76,11 @@ impl Throttle {
         Self { bytes_per_second: [15_000, 40_000][random.usize(..2)], listed: random.bool() }
     }
 
-    /// How long so many bytes take.
     pub(super) fn ms_for(self, bytes: u64) -> u64 {
         bytes * 1_000 / self.bytes_per_second
     }
 
-    /// What it means for a partition on a node.
+    /// Returns the throttle settings for a partition on a node.
     pub(super) fn marks(
         throttle: Option<Self>,
         node: i32,
@@ -98,7 +94,7 @@ impl Throttle {
     }
 }
 
-/// The limits of one direction of a broker.
+/// A broker's rate limits in one direction.
 #[derive(Debug)]
 pub(super) struct Rates {
     listed: ByteRate,
@@ -144,7 +140,7 @@ impl World {
             return Ok(());
         }
         if process.gate.lock().writes() != Writes::Open {
-            // Asked again when there is room.
+            // Retried when space is available.
             return Ok(());
         }
         if process.fetchers.get(&leader).is_some_and(Fetcher::is_busy) {
@@ -165,7 +161,7 @@ impl World {
             match hosted.replica.next_fetch() {
                 NextFetch::From(position) => {
                     let limits = self.limits_of_taking(hosted, machine);
-                    // Another partition of the same request may have been given what may go.
+                    // Another partition in the request may have used up the throttle allowance.
                     let wait_ms = match process.taking.lock().allowance(limits, mono) {
                         Allowance::After(ms) => Some(ms),
                         Allowance::Bytes(bytes) => {
@@ -254,7 +250,7 @@ impl World {
         self.take_rest(machine, leader)
     }
 
-    /// Takes an answer up to the next log that has to be cut; then asks for more.
+    /// Applies a response up to the next log that needs truncation, then fetches again.
     pub(super) fn take_rest(&mut self, machine: usize, leader: i32) -> Result<(), String> {
         loop {
             let Some(process) = self.process(machine) else { return Ok(()) };
@@ -270,7 +266,7 @@ impl World {
         Ok(())
     }
 
-    /// Takes one partition's part, and gives the cut that it asks for.
+    /// Applies one partition's response and returns the required truncation, if any.
     fn take_part(
         &mut self,
         machine: usize,
@@ -326,8 +322,7 @@ impl World {
                         self.look_at_gate(machine);
                         return Ok(None);
                     }
-                    // Nothing that a network or a disk does can lead to this: a CRC is over
-                    // everything.
+                    // No network or disk fault can cause this, since a CRC covers all data.
                     Err(error) => return Err(format!("machine {machine}, {}: {error}", key.1)),
                 }
             }
@@ -335,7 +330,7 @@ impl World {
         Ok(truncation)
     }
 
-    /// Lowers what is known of the log to what will be left. Returns whether it is going to be cut.
+    /// Lowers the tracked offsets to the truncation point. Returns whether truncation will follow.
     pub(super) fn begin_cut(
         &mut self,
         machine: usize,
@@ -365,7 +360,7 @@ impl World {
         self.random.u64(0..=longest)
     }
 
-    /// What was lowered is written, before the log is shorter.
+    /// Persists the lowered checkpoints before truncating.
     pub(super) fn write_lowered(&mut self, machine: usize, leader: i32) -> Result<(), String> {
         let Some(process) = self.process(machine) else { return Ok(()) };
         match process.log_dir.checkpoint() {
@@ -375,7 +370,7 @@ impl World {
                 Ok(())
             }
             Err(error) if error.is_transient() => {
-                // It is asked for again.
+                // The fetch will be retried.
                 process.fetchers.entry(leader).or_default().cut = None;
                 self.take_rest(machine, leader)
             }
@@ -383,7 +378,7 @@ impl World {
         }
     }
 
-    /// The log is cut, if it is still to be, and what came with the same answer is taken.
+    /// Truncates the log if still needed, then processes the rest of the response.
     pub(super) fn cut(&mut self, machine: usize, leader: i32) -> Result<(), String> {
         let (_, wall) = self.clocks(machine);
         let Some(process) = self.process(machine) else { return Ok(()) };
@@ -402,14 +397,14 @@ impl World {
                 return Ok(());
             }
             if needs_flush {
-                // A flush that was under way says nothing any more.
+                // Truncation invalidates any flush in progress.
                 self.request_flush(machine, key);
             }
         }
         self.take_rest(machine, leader)
     }
 
-    /// A follower has become fit to join.
+    /// Signals that a follower can join the ISR.
     pub(super) fn want_isr(&mut self, machine: usize) {
         let Some(process) = self.process(machine) else { return };
         if !std::mem::replace(&mut process.isr_due, true) {
@@ -455,8 +450,7 @@ impl World {
             partition: key.1,
             leader_epoch: proposal.leader_epoch,
             partition_epoch: proposal.partition_epoch,
-            // As `broker::replication::alter_partition`: its own registration is this broker's to
-            // fill in.
+            // The leader fills in its broker epoch, as in `broker::replication::alter_partition`.
             isr: proposal.isr.iter().map(|of| if of.0 == own.0 { own } else { *of }).collect(),
         };
         let changes: Vec<IsrChange> = proposals.iter().map(change).collect();
@@ -510,12 +504,12 @@ impl World {
         Ok(())
     }
 
-    /// What limits what a leader sends to a follower.
+    /// Returns the leader-side limits for a follower.
     pub(super) fn limits_of_sending(&self, hosted: &Hosted, follower: usize) -> Limits {
         hosted.marks.sending(follower as i32, self.isr_of(hosted))
     }
 
-    /// What limits what a machine takes as a follower.
+    /// Returns the follower-side limits for a machine.
     pub(super) fn limits_of_taking(&self, hosted: &Hosted, machine: usize) -> Limits {
         hosted.marks.taking(machine as i32, self.isr_of(hosted))
     }
@@ -525,8 +519,8 @@ impl World {
         if careless { &[] } else { &hosted.replica.assignment().isr }
     }
 
-    /// A leader holds a follower back: never one that is in sync, which would keep everybody
-    /// waiting, and lose its place.
+    /// Checks that a throttled follower is not in the ISR, where it would delay commits and fall
+    /// out of sync.
     pub(super) fn holds_back(&mut self, hosted_isr: &[i32], (leader, follower): (usize, usize)) {
         self.report.held_back += 1;
         if hosted_isr.contains(&(follower as i32)) {
@@ -535,8 +529,8 @@ impl World {
         }
     }
 
-    /// Bytes of a partition that may go to a follower now, and one batch in any case unless there
-    /// are none.
+    /// Returns a partition's byte budget for a follower. Any non-zero budget allows at least one
+    /// batch.
     pub(super) fn may_send(&self, machine: usize, hosted: &Hosted, to: usize) -> usize {
         let limits = self.limits_of_sending(hosted, to);
         let Some(process) = self.machines[machine].process.as_ref().filter(|_| limits.any()) else {
@@ -549,7 +543,7 @@ impl World {
         }
     }
 
-    /// So many bytes go to a follower, or none because a throttle holds for it.
+    /// Records the bytes sent to a follower, or that it was throttled.
     pub(super) fn sent(
         &mut self,
         machine: usize,

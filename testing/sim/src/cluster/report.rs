@@ -1,45 +1,45 @@
-//! [`Report`]: what happened in a run.
+//! [`Report`]: the results of a run.
 
-/// What a run did.
+/// Statistics of a run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Report {
-    /// Batches and groups' offsets that were acknowledged.
+    /// Acknowledged batches and offset commits.
     pub acknowledged: u32,
     /// Transactions that were committed.
     pub transactions: u32,
-    /// Assignments that members of groups were given.
+    /// Assignments sent to group members.
     pub assignments: u32,
-    /// Times that a partition went to another member of a group with the new protocol.
+    /// Partition moves between members of new-protocol groups.
     pub moves: u32,
-    /// Leaders that partitions have had.
+    /// Partition leader elections.
     pub elections: u32,
-    /// Controllers that there were.
+    /// Controllers elected.
     pub controllers: u32,
-    /// Times that a machine died.
+    /// Machine crashes.
     pub deaths: u32,
-    /// Times that a broker stopped as it should.
+    /// Controlled broker shutdowns.
     pub stops: u32,
     /// Disks that were lost.
     pub lost_disks: u32,
-    /// Disks that had no room for a record.
+    /// Disks too full to append a record.
     pub full_disks: u32,
-    /// Partitions' folders that were removed while their brokers were down.
+    /// Partition directories removed while their brokers were down.
     pub removed_folders: u32,
-    /// Old copies of disks that were put back.
+    /// Disks restored from old backups.
     pub old_disks: u32,
     /// Topics that were deleted.
     pub deleted_topics: u32,
     /// Partitions that were added to topics.
     pub added_partitions: u32,
-    /// Times that a throttle held a replica back.
+    /// Times a replica was throttled.
     pub held_back: u32,
     /// Groups of segments that were compacted.
     pub compacted: u32,
     /// Logs that were truncated.
     pub truncations: u32,
-    /// Reassignments that were asked for.
+    /// Requested reassignments.
     pub reassignments: u32,
-    /// Partitions that were given a leader without all that was committed.
+    /// Elections of a leader that lacked committed records.
     pub unclean_elections: u32,
     /// Changes of `min.insync.replicas`.
     pub minimums: u32,
@@ -47,12 +47,12 @@ pub struct Report {
     pub unregistered: u32,
     /// Messages that arrived.
     pub messages: u64,
-    /// How long the run was by its own time.
+    /// Simulated duration of the run.
     pub simulated_ms: u64,
 }
 
 impl Report {
-    /// Adds another run's.
+    /// Adds another run's statistics.
     pub fn add(&mut self, other: &Report) {
         self.acknowledged += other.acknowledged;
         self.transactions += other.transactions;

@@ -1,47 +1,46 @@
-//! [`Scenario`]: what a run is about.
+//! [`Scenario`]: the focus of a run.
 
-/// What goes wrong in a run.
+/// The faults injected in a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Scenario {
     /// Processes are killed, leaders first.
     Kills,
-    /// The power fails, of one machine, of several, of all.
+    /// One, several or all machines lose power.
     PowerLoss,
-    /// The network falls apart, also one way, and loses, delays, reorders and duplicates.
+    /// The network partitions, possibly in one direction, and loses, delays, reorders and
+    /// duplicates messages.
     Partitions,
-    /// Processes stand still and go on as if nothing had been.
+    /// Processes pause and resume.
     Pauses,
     /// Disks are lost, replaced by old copies, full, slow; syncs fail.
     Disks,
     /// Clocks drift and jump.
     Clocks,
-    /// One broker after another stops as it should, and comes back.
+    /// Brokers shut down cleanly and restart, one at a time.
     RollingRestarts,
-    /// Partitions move between brokers, and change their mind.
+    /// Partitions are reassigned, and reassignments change while in progress.
     Reassignments,
-    /// Leaders, of partitions and of the quorum, change without a cause.
+    /// Partition and quorum leaders change without a failure.
     Elections,
-    /// A topic is deleted and made anew under the same name, and given more partitions, while
-    /// others go on.
+    /// One topic is deleted, recreated and expanded while the others stay in use.
     Topics,
-    /// Partitions move, and disks are filled anew, at a bounded rate.
+    /// Reassignments and disk rebuilds are throttled.
     Throttles,
-    /// The power fails everywhere, a disk is lost with it, and whoever is there may lead:
-    /// `unclean.leader.election.enable`.
+    /// All machines lose power and one loses its disk, with `unclean.leader.election.enable` set.
     AnyLeader,
-    /// Transactional producers die, take one another's place, and are slow, while their
-    /// coordinators and partitions change leaders.
+    /// Transactional producers crash, stall and fence each other while coordinators and partition
+    /// leaders change.
     Transactions,
-    /// The groups are streams groups, and their coordinators die and change.
+    /// Coordinators of streams groups crash and fail over.
     StreamsGroups,
-    /// The cluster of [`crate::streams`], which brings its own clients.
+    /// The cluster for [`crate::streams`], which supplies the clients.
     Streams,
-    /// All of it.
+    /// All faults combined.
     Everything,
 }
 
 impl Scenario {
-    /// All that run by themselves.
+    /// All standalone scenarios.
     pub const ALL: [Scenario; 15] = [
         Scenario::Kills,
         Scenario::PowerLoss,
@@ -60,7 +59,7 @@ impl Scenario {
         Scenario::Everything,
     ];
 
-    /// As the command line calls it.
+    /// Returns the command-line name.
     pub fn name(self) -> &'static str {
         match self {
             Scenario::Kills => "kills",

@@ -1,8 +1,8 @@
-//! What a broker answers followers and clients, and whom it keeps waiting.
+//! Handling of follower and client requests, including delayed responses.
 //!
-//! Records that are appended, and who waits until they are committed.
+//! Appends, and requests waiting for them to commit.
 //!
-//! Followers' fetches, and those that wait until there is something to answer.
+//! Follower fetches and long polling.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use super::{CHURN_TOPIC, COMMIT_MS, Mistake, PRODUCE_MS};
 /// `replica.fetch.wait.max.ms`.
 const MAX_WAIT_MS: u64 = 60;
 
-/// A fetch that waits until there is something to answer.
+/// A fetch waiting for data.
 #[derive(Debug)]
 pub(super) struct Poll {
     from: usize,
@@ -72,8 +72,8 @@ impl World {
         Ok(())
     }
 
-    /// The partition that is asked for. A mistake on purpose takes what has the name when the topic
-    /// is another.
+    /// Resolves the requested partition. An injected bug matches by name even if the topic id
+    /// differs.
     fn by_name(&self, machine: usize, key: Key) -> Key {
         let process = self.machines[machine].process.as_ref();
         let process = process.filter(|_| self.has(Mistake::ServesByName));
@@ -110,7 +110,7 @@ impl World {
             return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
         }
         if offset < start {
-            // Not as in Kafka, where a consumer has to ask once more for the start.
+            // Unlike in Kafka, the consumer gets the log start offset without another request.
             return Ok(Records { high_watermark, start, bytes: Bytes::new() });
         }
         let careless = elsewhere && self.has(Mistake::FollowerServesAll);
@@ -118,8 +118,8 @@ impl World {
         Ok(Records { high_watermark, start, bytes })
     }
 
-    /// As `broker::partition` does for DeleteRecords: nothing goes that is not committed, and it is
-    /// durable at once.
+    /// Handles DeleteRecords like `broker::partition`: deletes only committed records, and is
+    /// immediately durable.
     fn delete_records(
         &mut self,
         machine: usize,
@@ -184,7 +184,7 @@ impl World {
         self.append_checked(machine, key, batch, Check::Client(None))
     }
 
-    /// Appends a batch that is one of its producer as far as `check` says.
+    /// Appends a batch after the producer validation in `check`.
     pub(super) fn append_checked(
         &mut self,
         machine: usize,
@@ -209,7 +209,7 @@ impl World {
         result
     }
 
-    /// Answers when what was appended is committed.
+    /// Responds once the append is committed.
     pub(super) fn wait(
         &mut self,
         machine: usize,
@@ -250,7 +250,7 @@ impl World {
         self.react_to(machine, key, Changed { committed: true, ..changed });
     }
 
-    /// Somebody has waited long enough.
+    /// Completes a waiting request.
     fn answer_wait(
         &mut self,
         machine: usize,
@@ -280,7 +280,7 @@ impl World {
         }
     }
 
-    /// Nobody here will learn what becomes of these records.
+    /// Fails waiting requests whose outcome this broker will never learn.
     pub(super) fn fail_waits(
         &mut self,
         machine: usize,
@@ -305,8 +305,7 @@ impl World {
         Ok(())
     }
 
-    /// Something of a partition has changed: answers who waits for that, and begins what a new role
-    /// asks for.
+    /// Completes waiters and handles role transitions after a partition change.
     pub(super) fn react_to(&mut self, machine: usize, key: Key, changed: Changed) {
         if changed.committed {
             self.holders_have_all(machine, key);
@@ -317,8 +316,7 @@ impl World {
         let Some(process) = &mut of.process else { return };
         let Some(hosted) = process.partitions.get_mut(&key) else { return };
         of.disk.look(|| match changed.role && hosted.replica.is_leader() {
-            // Alone it takes what it has for committed at once: its election is looked at before
-            // that.
+            // A sole ISR member commits its log immediately, so check its election first.
             true => self.checker.leads(machine, key, hosted),
             false => self.checker.looked_at(machine, key, hosted),
         });
@@ -431,7 +429,7 @@ impl World {
         }
     }
 
-    /// Whether the answer would be more than that nothing has come.
+    /// Returns whether the response would be non-empty.
     fn has_answer_for(&self, machine: usize, poll: &Poll) -> bool {
         poll.parts.iter().any(|(key, position)| {
             let part = self.part(machine, poll.from, key, position);
@@ -461,7 +459,7 @@ impl World {
         self.send(machine, poll.from, Message::Fetched { id: poll.id, parts });
     }
 
-    /// Answers polls whose time is over, and those that wait for a partition that has changed.
+    /// Completes fetches that have timed out or whose partition has changed.
     pub(super) fn look_at_polls(&mut self, machine: usize, key: Option<Key>) -> Result<(), String> {
         let now = self.now();
         let Some(process) = self.process(machine) else { return Ok(()) };

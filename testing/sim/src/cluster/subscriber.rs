@@ -1,15 +1,15 @@
 //! [`Subscriber`]: a consumer in a group with the new protocol. It has the partitions that the coordinator gives it, commits their
-//! offsets, and goes now and then, also without a word. In some groups it comes back with the
-//! classic protocol, and the other way round.
+//! offsets, and occasionally leaves, sometimes silently. In some groups it switches protocols when
+//! it rejoins.
 //!
-//! What a [`super::subscriber::Subscriber`] asks, and what it does with the answers.
+//! Requests and response handling of a [`super::subscriber::Subscriber`].
 //!
-//! A [`Subscriber`] that uses the classic protocol. Before it joins it gives up what it has, as
-//! most old consumers do.
+//! A [`Subscriber`] that uses the classic protocol. Like most older consumers, it revokes all
+//! partitions before joining.
 //!
-//! Subscribers as members of a streams group. Their application has one subtopology without state
-//! that reads the data, so a task is a partition, and all that is checked of consumer groups holds
-//! for it. Their heartbeats are translated at the coordinator.
+//! Subscribers as streams group members. The application has one stateless subtopology on the data
+//! topic, so each task is a partition and all consumer group checks apply. Heartbeats are
+//! translated at the coordinator.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -41,39 +41,38 @@ use super::{CHURN_TOPIC, DATA_TOPIC};
 /// `max.poll.interval.ms`
 pub(super) const REBALANCE_MS: i32 = 1_500;
 pub(super) const BEAT_MS: u64 = 250;
-/// Signs of life without anything new after everything is healed.
+/// Heartbeats without changes to send after healing.
 const LAST_BEATS: u32 = 3;
-/// How long a join is waited for: a rebalance waits for the others.
+/// JoinGroup timeout. A rebalance waits for the other members.
 pub(super) const JOIN_MS: u64 = 4_000;
 const SESSION_MS: i32 = 1_200;
 const SUBTOPOLOGY: &str = "0";
 
-/// A member of a group; every offset that it commits is greater by one than what was committed
-/// before.
+/// A group member that increments the committed offset by one with each commit.
 pub(super) struct Subscriber {
     pub(super) group: usize,
     number: usize,
-    /// How many it has been: each is another member.
+    /// Number of incarnations, each a different member.
     lives: u32,
-    /// The classic protocol calls it a generation; 0: it is in no group.
+    /// The member epoch or classic generation, or 0 outside a group.
     pub(super) epoch: i32,
     pub(super) owned: BTreeSet<Key>,
-    /// It has not said yet what it has now.
+    /// Whether its current partitions have yet to be reported.
     pub(super) has_news: bool,
-    /// Where it goes on, as far as it knows.
+    /// Last known consume positions.
     pub(super) positions: BTreeMap<Key, i64>,
-    /// Request, until when it waits, and for what.
+    /// Id, deadline and kind of the in-flight request.
     pub(super) asked: Option<(u64, u64, Wanted)>,
-    /// The last request that a coordinator has read: a connection brings each once.
+    /// The last request read by a coordinator. A connection delivers each only once.
     pub(super) read: Option<u64>,
     pub(super) beat_at: u64,
     pub(super) after_healing: u32,
-    /// It changes its protocol when it comes back.
+    /// Whether it switches protocols when it rejoins.
     migrates: bool,
     is_static: bool,
-    /// If it uses the classic protocol now.
+    /// Set while it uses the classic protocol.
     pub(super) classic: Option<Classic>,
-    /// An answer was lost: the coordinator may take less for its than it has.
+    /// A response was lost, so it may own more partitions than the coordinator assumes.
     pub(super) is_unsure: bool,
 }
 
@@ -81,11 +80,11 @@ pub(super) struct Subscriber {
 pub(super) enum Wanted {
     Beat,
     Leave,
-    /// A static member goes for a while.
+    /// A static member's temporary leave.
     Pause,
     Offsets,
     Commit(Key, i64),
-    /// With the classic protocol.
+    /// A classic-protocol join.
     Join,
     Sync,
 }
@@ -174,7 +173,7 @@ impl World {
                 ));
             }
             _ if code != ErrorCode::NONE => {
-                // What was refused may be done yet.
+                // A failed request may still take effect.
                 member.is_unsure = true;
                 if member.refused(code) {
                     self.ask_metadata(client);
@@ -186,7 +185,7 @@ impl World {
                     if healed && !member.has_news { member.after_healing + 1 } else { 0 };
                 let owners = &mut self.checker.groups.owners;
                 owners.got(now, group, client, &gained)?;
-                // A group that has changed its protocol while it was empty counts its epochs anew.
+                // Epochs restart when an empty group changes protocol.
                 if !migrates {
                     let who = member.instance().unwrap_or(name);
                     return owners.has((group, member.epoch), &who, &member.owned);
@@ -223,10 +222,9 @@ impl World {
     }
 }
 
-/// How far it has come.
 #[derive(Debug, Default)]
 pub(super) struct Classic {
-    /// Empty before a coordinator has given one.
+    /// Empty until assigned by a coordinator.
     pub(super) member_id: Str,
     phase: Phase,
 }
@@ -235,12 +233,11 @@ pub(super) struct Classic {
 enum Phase {
     #[default]
     Out,
-    /// In a generation; its leader knows who is to have what.
+    /// Joined a generation. The leader holds the assignments.
     Joined(HashMap<Str, Bytes>),
     In,
 }
 
-/// What only such a member asks.
 #[derive(Debug, Clone)]
 pub(super) enum ClassicAsk {
     Join(Join),
@@ -248,7 +245,7 @@ pub(super) enum ClassicAsk {
 }
 
 impl ClassicAsk {
-    /// The answer of who cannot serve it.
+    /// Returns the error response for this request.
     pub(super) fn unserved(&self, error: ErrorCode) -> GroupAnswer {
         match self {
             Self::Join(join) => {
@@ -259,7 +256,7 @@ impl ClassicAsk {
     }
 }
 
-/// Whether a member shall come back with the id that it is given.
+/// Returns whether the member must rejoin with the assigned id.
 pub(super) fn is_new_id(answer: &JoinAnswer) -> bool {
     answer.error == ErrorCode::MEMBER_ID_REQUIRED
 }
@@ -292,19 +289,18 @@ impl Subscriber {
         }
     }
 
-    /// What it has for good; `None` as long as it may be given something else.
+    /// Returns the final assignment, or `None` while it may change.
     pub(super) fn settled(&self) -> Option<(i32, &BTreeSet<Key>)> {
         (self.epoch > 0 && self.after_healing >= LAST_BEATS).then_some((self.epoch, &self.owned))
     }
 
-    /// Whether it waits for the answer to a request. Otherwise it has closed the connection, and
-    /// the request is read no more.
+    /// Returns whether a response is still awaited. If not, the connection is closed and the
+    /// request is dropped.
     pub(super) fn awaits(&self, id: u64) -> bool {
         self.asked.is_some_and(|(asked, ..)| asked == id)
     }
 
-    /// Whether it has said that it goes, for a while or for good. Before that it has given up its
-    /// partitions.
+    /// Returns whether it has sent a temporary or permanent leave, having released its partitions.
     pub(super) fn goes(&self) -> bool {
         matches!(self.asked, Some((_, _, Wanted::Leave | Wanted::Pause)))
     }
@@ -316,12 +312,12 @@ impl Subscriber {
         }
     }
 
-    /// Every other one has a group instance id.
+    /// Every second subscriber has a group instance id.
     pub(super) fn instance(&self) -> Option<Str> {
         self.is_static.then(|| Str::from(format!("i{}", self.number)))
     }
 
-    /// Begins anew as another member.
+    /// Restarts as a new member.
     pub(super) fn die(&mut self) {
         self.lives += 1;
         let is_classic = self.migrates && !(self.number + self.lives as usize).is_multiple_of(2);
@@ -337,8 +333,8 @@ impl Subscriber {
     }
 
     fn heartbeat(&self) -> ConsumerGroupHeartbeatRequest {
-        // After an answer that was lost it says everything, as Kafka's consumers do, and is told
-        // everything again.
+        // After a lost response, send a full heartbeat to get a full response, as Kafka's consumers
+        // do.
         let is_full = self.epoch == 0 || self.is_unsure;
         let topics = vec![DATA_TOPIC.into(), CHURN_TOPIC.into()];
         let mut owned: BTreeMap<_, Vec<i32>> = BTreeMap::new();
@@ -360,7 +356,7 @@ impl Subscriber {
         }
     }
 
-    /// What it asks next; `draw` is chance, `lanes` the partitions that there are.
+    /// Returns the next request. `draw` is random, and `lanes` gives the existing partitions.
     pub(super) fn next(
         &mut self,
         now: u64,
@@ -381,7 +377,7 @@ impl Subscriber {
                 self.die();
                 return None;
             }
-            // At the end there is silence, so that all replicas come to one end.
+            // Go idle at the end so that all replicas converge.
             _ if self.after_healing >= LAST_BEATS => return None,
             _ => {}
         }
@@ -390,7 +386,7 @@ impl Subscriber {
         let owned: Vec<_> = lanes.iter().filter(has).collect();
         let (lane, key) = **owned.get(draw % owned.len().max(1))?;
         let Some(position) = self.positions.get(&key) else {
-            // The classic protocol does not say who asks.
+            // Classic-protocol requests do not identify the member.
             let who = self.classic.is_none().then_some((member, epoch));
             return Some((Wanted::Offsets, Ask::Offsets(who)));
         };
@@ -411,7 +407,7 @@ impl Subscriber {
         (wanted, Ask::Beat(Box::new(request)))
     }
 
-    /// Takes over what the coordinator gives it; gives what is new to it.
+    /// Applies a heartbeat response and returns the newly assigned partitions.
     pub(super) fn take(&mut self, answer: &ConsumerGroupHeartbeatResponse) -> Vec<Key> {
         self.epoch = answer.member_epoch;
         (self.has_news, self.is_unsure) = (false, false);
@@ -423,7 +419,7 @@ impl Subscriber {
         self.own(given)
     }
 
-    /// Has these partitions from now on; gives what is new to it.
+    /// Replaces the owned partitions and returns the new ones.
     pub(super) fn own(&mut self, given: BTreeSet<Key>) -> Vec<Key> {
         self.positions.retain(|key, _| given.contains(key));
         let gained = given.difference(&self.owned).copied().collect();
@@ -431,7 +427,7 @@ impl Subscriber {
         gained
     }
 
-    /// Takes a refusal; whether another may be the coordinator.
+    /// Handles an error and returns whether the coordinator may have moved.
     pub(super) fn refused(&mut self, code: ErrorCode) -> bool {
         if self.classic.is_some() {
             return self.rejected_classic(code);
@@ -474,7 +470,7 @@ impl Subscriber {
         })
     }
 
-    /// Gives up what it has, and joins again as the member that it is.
+    /// Revokes all partitions and rejoins with the same member id.
     pub(super) fn rejoin(&mut self) {
         self.give_up();
         if let Some(classic) = &mut self.classic {
@@ -482,8 +478,8 @@ impl Subscriber {
         }
     }
 
-    /// It is in a generation. A leader gives everybody about as much; without one the coordinator
-    /// does.
+    /// Handles a successful join. The leader assigns partitions evenly; without a leader, the
+    /// coordinator does.
     pub(super) fn joined(&mut self, answer: JoinAnswer, partitions: i32) {
         let mut assignments = HashMap::new();
         if answer.leader == answer.member_id {
@@ -499,7 +495,7 @@ impl Subscriber {
             Some(Classic { member_id: answer.member_id, phase: Phase::Joined(assignments) });
     }
 
-    /// Takes over what it is assigned; gives what is new to it.
+    /// Applies an assignment and returns the new partitions.
     pub(super) fn synced(&mut self, assignment: &Bytes, topic_id: Uuid) -> Vec<Key> {
         if let Some(classic) = &mut self.classic {
             classic.phase = Phase::In;
@@ -509,7 +505,6 @@ impl Subscriber {
         self.own(given)
     }
 
-    /// As [`Subscriber::refused`].
     pub(super) fn rejected_classic(&mut self, code: ErrorCode) -> bool {
         match code {
             ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::GROUP_ID_NOT_FOUND => {
@@ -522,7 +517,7 @@ impl Subscriber {
                 false
             }
             _ => {
-                // A join or a sync is asked for again from the beginning.
+                // A failed join or sync restarts from the join.
                 if !matches!(&self.classic, Some(Classic { phase: Phase::In, .. })) {
                     self.rejoin();
                 }
@@ -539,7 +534,7 @@ fn join(member_id: Str) -> Join {
         request: 0,
         member_id,
         instance_id: None,
-        // The coordinator gives it.
+        // Assigned by the coordinator.
         fresh_member_id: Str::EMPTY,
         require_known_member_id: true,
         can_skip_assignment: false,
@@ -565,7 +560,7 @@ fn assigned(assignment: &Bytes) -> Vec<TopicPartition> {
     read.map_or_else(Vec::new, |read| read.assigned_partitions)
 }
 
-/// In the first version.
+/// Encodes a message in its first version.
 fn encoded(message: &impl protocol::Message) -> Bytes {
     let mut encoder = Encoder::new();
     encoder.i16(0);
@@ -573,7 +568,7 @@ fn encoded(message: &impl protocol::Message) -> Bytes {
     encoded.unwrap_or_default()
 }
 
-/// What Kafka Streams would send in the subscriber's stead.
+/// Converts a consumer heartbeat to its Kafka Streams equivalent.
 pub(super) fn streams_heartbeat(sent: ConsumerGroupHeartbeatRequest) -> StreamsHeartbeat {
     let subtopology = Subtopology {
         subtopology_id: SUBTOPOLOGY.into(),
@@ -599,7 +594,7 @@ pub(super) fn streams_heartbeat(sent: ConsumerGroupHeartbeatRequest) -> StreamsH
     StreamsHeartbeat { request, ..StreamsHeartbeat::default() }
 }
 
-/// The answer as the subscriber understands it; the data's topic has this id.
+/// Converts a streams response to a consumer response, using the data topic's id.
 pub(super) fn streams_answer(
     response: StreamsGroupHeartbeatResponse,
     topic_id: Uuid,

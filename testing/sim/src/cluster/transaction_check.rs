@@ -1,4 +1,4 @@
-//! [`TransactionChecker`]: what must never become of a transaction.
+//! [`TransactionChecker`]: checks transaction invariants.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,7 +6,7 @@ use transactions::Producer;
 
 use super::message::Key;
 
-/// A record: partition that clients look at, and its number in the transaction.
+/// A record's workload partition and its number in the transaction.
 type Record = (i32, u32);
 
 /// A transaction, as its producer and the readers know it.
@@ -15,9 +15,9 @@ struct Known {
     /// Number of the transactional id.
     of: usize,
     records: BTreeSet<Record>,
-    /// An offset of a group belongs to it.
+    /// Whether the transaction includes an offset commit.
     commits_offset: bool,
-    /// The producer has asked for it to be committed.
+    /// Whether the producer has requested a commit.
     may_commit: bool,
     /// Whether it was committed.
     outcome: Option<bool>,
@@ -25,25 +25,23 @@ struct Known {
     seen: BTreeMap<usize, BTreeSet<Record>>,
 }
 
-/// What the run has shown of transactions so far.
 #[derive(Debug, Default)]
 pub(super) struct TransactionChecker {
-    /// By number. What a group commits in a transaction is that.
+    /// Keyed by transaction number, which is also the offset that the transaction commits.
     all: BTreeMap<i64, Known>,
-    /// Which client a producer's id and epoch were given to.
+    /// The client that owns each producer id and epoch.
     owners: BTreeMap<Producer, usize>,
-    /// The newest epoch that InitProducerId has given, by producer id.
+    /// The latest epoch returned by InitProducerId, by producer id.
     newest: BTreeMap<i64, i16>,
     violation: Option<String>,
 }
 
 impl TransactionChecker {
-    /// The first broken promise, where no answer could carry it.
+    /// Returns the first violation that could not be returned when detected.
     pub(super) fn violation(&mut self) -> Option<String> {
         self.violation.take()
     }
 
-    /// The next transaction's number.
     pub(super) fn next(&self) -> i64 {
         self.all.last_key_value().map_or(1, |(last, _)| last + 1)
     }
@@ -52,14 +50,13 @@ impl TransactionChecker {
         self.all.values().filter(|known| known.outcome == Some(true)).count() as u32
     }
 
-    /// A producer begins a transaction.
     pub(super) fn begins(&mut self, of: usize) -> i64 {
         let number = self.next();
         self.all.insert(number, Known { of, ..Known::default() });
         number
     }
 
-    /// A producer is about to write a record; gives its number.
+    /// Registers a record about to be written and returns its number.
     pub(super) fn writes(&mut self, number: i64, lane: i32) -> u32 {
         let Some(known) = self.all.get_mut(&number) else { return 0 };
         let record = known.records.len() as u32;
@@ -73,14 +70,13 @@ impl TransactionChecker {
         }
     }
 
-    /// A producer asks for its transaction to be committed.
     pub(super) fn asks_to_commit(&mut self, number: i64) {
         if let Some(known) = self.all.get_mut(&number) {
             known.may_commit = true;
         }
     }
 
-    /// Something shows how a transaction has ended.
+    /// Records evidence of a transaction's outcome.
     pub(super) fn ended(&mut self, number: i64, committed: bool, by: &str) -> Result<(), String> {
         let Some(known) = self.all.get_mut(&number) else {
             return Err(format!("there is no transaction {number}, and {by} shows its end"));
@@ -97,8 +93,8 @@ impl TransactionChecker {
         Err(format!("transaction {number} was {before}, and {by} shows it {now}"))
     }
 
-    /// A client is given a producer id and epoch; by InitProducerId, nobody else may write with an
-    /// older one from now on.
+    /// Records a client's new producer id and epoch. One from InitProducerId fences all older
+    /// epochs.
     pub(super) fn given(
         &mut self,
         client: usize,
@@ -116,12 +112,11 @@ impl TransactionChecker {
         Ok(())
     }
 
-    /// Whether another instance has taken the place of this one.
     pub(super) fn is_fenced(&self, producer: Producer) -> bool {
         self.newest.get(&producer.id).is_some_and(|newest| producer.epoch < *newest)
     }
 
-    /// What a leader took from a fenced producer is committed.
+    /// Reports that a fenced producer's batch was committed.
     pub(super) fn wrote_fenced(&mut self, key: Key, base: i64, producer: Producer) {
         self.violation.get_or_insert(format!(
             "{producer:?} was fenced, and has written {base} of {} after that",
@@ -129,8 +124,8 @@ impl TransactionChecker {
         ));
     }
 
-    /// A group's offset is read: that of the last committed transaction. All that were begun before
-    /// `before` have ended.
+    /// Checks that a fetched offset is that of the last committed transaction. All transactions
+    /// before `before` have ended.
     pub(super) fn offset_read(
         &mut self,
         of: usize,
@@ -150,7 +145,7 @@ impl TransactionChecker {
         later.into_iter().try_for_each(|number| self.ended(number, false, by))
     }
 
-    /// A reader that leaves out what was aborted is given a record.
+    /// Checks a record returned to a `read_committed` consumer.
     pub(super) fn read(
         &mut self,
         reader: usize,
@@ -165,7 +160,7 @@ impl TransactionChecker {
         Err(format!("client {reader} reads {record:?} of transaction {number} twice"))
     }
 
-    /// At the end readers have read all of what was committed.
+    /// Checks that the readers have read every committed record.
     pub(super) fn are_whole(&self, readers: &[usize]) -> Result<(), String> {
         for (number, known) in self.all.iter().filter(|(_, known)| known.outcome == Some(true)) {
             for reader in readers {

@@ -1,11 +1,11 @@
 //! [`Transactor`]: a transactional producer, one request after the other. Two have the same transactional id: what one begins may be ended
-//! by the other, which takes its place.
+//! by the other, which replaces it.
 //!
-//! How a transactional producer draws up its next transaction.
+//! Planning of a producer's next transaction.
 //!
-//! What a transactional producer does next, and the requests that it sends.
+//! Steps and requests of a transactional producer.
 //!
-//! What becomes of a transactional producer's requests.
+//! Response handling in a transactional producer.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
@@ -25,26 +25,25 @@ use super::world::World;
 /// Transactions that are committed after everything is healed.
 const LAST_TRANSACTIONS: u32 = 2;
 
-/// A transactional producer.
 pub(super) struct Transactor {
-    /// Of the transactional id.
+    /// Index of the transactional id.
     pub(super) number: usize,
-    /// It goes on when everything is healed; the other one with its id does not.
+    /// Whether this producer, of the two sharing its id, continues after healing.
     pub(super) stays: bool,
-    /// It works as before version 2, whatever the cluster can do.
+    /// Whether it uses the protocol from before version 2, regardless of cluster support.
     pub(super) is_old: bool,
-    /// What its transaction works by.
+    /// Protocol version of the current transaction.
     pub(super) version: TransactionVersion,
     timeout_ms: i32,
     pub(super) producer: Producer,
     /// Whether it has begun a transaction under its present epoch.
     pub(super) has_used_epoch: bool,
-    /// Of its transaction.
+    /// Number of the current transaction.
     pub(super) transaction: i64,
-    /// What it does next; the first is under way.
+    /// Pending steps. The first is in progress.
     pub(super) todo: VecDeque<Todo>,
     pub(super) sent: Option<Sent>,
-    /// It stands still.
+    /// The producer is paused until this time.
     pub(super) rests_until: u64,
     /// The next sequence number of each partition.
     pub(super) sequences: BTreeMap<i32, i32>,
@@ -53,17 +52,16 @@ pub(super) struct Transactor {
     pub(super) after_healing: u32,
 }
 
-/// A step of a producer.
 #[derive(Debug, Clone)]
 pub(super) enum Todo {
     Initialize(Option<Producer>),
     ReadOffset,
     Add(Vec<TopicPartition>),
-    /// Batches to several partitions, at the same time.
+    /// Concurrent batches to several partitions.
     Write(Vec<Out>),
     CommitOffset,
     End(bool),
-    /// It stands still for so long.
+    /// Pauses for this duration.
     Rest(u64),
 }
 
@@ -72,9 +70,9 @@ pub(super) enum Todo {
 pub(super) struct Out {
     pub(super) lane: i32,
     pub(super) batch: Bytes,
-    /// All the times that it was sent.
+    /// Request ids of all attempts.
     pub(super) ids: Vec<u64>,
-    /// Sent again when this is over.
+    /// Retry deadline.
     pub(super) until: u64,
 }
 
@@ -84,10 +82,10 @@ impl fmt::Debug for Out {
     }
 }
 
-/// The request that is under way.
+/// The in-flight request.
 #[derive(Debug)]
 pub(super) struct Sent {
-    /// All the times that it was sent.
+    /// Request ids of all attempts.
     pub(super) ids: Vec<u64>,
     pub(super) until: u64,
 }
@@ -103,17 +101,15 @@ fn batch(number: i64, producer: Producer, sequence: i32, records: &[(i32, u32)])
     builder.build().ok()
 }
 
-/// An answer to a transactional producer.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Heard {
     Coordinator(Answer),
-    /// Of a batch or an offset that it commits.
+    /// The result of a produce or offset commit.
     Written(Result<(), ErrorCode>),
     Offset(Result<i64, ErrorCode>),
 }
 
 impl World {
-    /// Draws up a transaction.
     pub(super) fn begin_transaction(&mut self, client: usize) {
         let (healed, count) = (self.healed, self.plan.data_partitions);
         let finalized = self.plan.transactions.version(self.now(), 90 * client as u64);
@@ -122,9 +118,9 @@ impl World {
         let Kind::Transactor(of) = &mut self.clients[client].kind else { return };
         let is_new = finalized.raises_epoch() && !of.is_old;
         if is_new && of.has_used_epoch {
-            // As Kafka's producer and ours do when they change to version 2: a partition that has
-            // no marker of the last transaction yet would take records of the same epoch for part
-            // of it.
+            // Bump the epoch when upgrading to version 2, as Kafka's producer and ours do. A
+            // partition still awaiting the last transaction's marker would otherwise add new
+            // records to that transaction.
             of.todo = VecDeque::from([Todo::Initialize(Some(of.producer))]);
             return;
         }
@@ -142,7 +138,7 @@ impl World {
             let mut chosen = lanes.clone();
             chosen.retain(|_| round == 0 || self.random.bool());
             for lane in chosen {
-                // What becomes of records in a topic that goes is not looked at.
+                // Records in the churn topic are not checked.
                 let checker = &mut self.checker.transactions;
                 let mut writes = || if lane < count { checker.writes(number, lane) } else { 0 };
                 let records: Vec<(i32, u32)> =
@@ -192,7 +188,7 @@ impl World {
         }
         let begins = |todo: &Todo| !matches!(todo, Todo::Initialize(_) | Todo::ReadOffset);
         if healed && !of.stays && !of.todo.front().is_some_and(begins) {
-            // It would take the other one's place once more.
+            // A retry would fence the other producer again.
             (of.sent, of.todo) = (None, VecDeque::new());
         }
         match of.todo.front() {
@@ -208,7 +204,7 @@ impl World {
         }
     }
 
-    /// Sends the request that comes next, perhaps once more.
+    /// Sends or retries the next request.
     fn send_next(&mut self, client: usize) {
         let (until, next) = (self.now() + ANSWER_MS, self.checker.transactions.next());
         let of = &self.clients[client];
@@ -235,7 +231,6 @@ impl World {
         self.client_sends(client, leader, Message::Transaction(Box::new(message)));
     }
 
-    /// Sends the batches that are due.
     fn send_batches(&mut self, client: usize) {
         let now = self.now();
         let Kind::Transactor(of) = &self.clients[client].kind else { return };
@@ -305,7 +300,7 @@ impl World {
                     of.begin_with(next);
                     checker.given(client, next, false)?;
                 }
-                // What becomes of the last sequence numbers of an aborted transaction is not known.
+                // After an abort, it is unknown whether the last sequence numbers were written.
                 let is_unsure = !committed && next.is_none();
                 if (is_unsure || again) && (of.stays || !healed) {
                     of.todo.push_back(Todo::Initialize(Some(of.producer)));
@@ -382,7 +377,7 @@ impl World {
             | E::INVALID_TXN_STATE => {
                 of.start_over();
                 if !healed {
-                    // The other one has its turn.
+                    // Let the other producer run.
                     of.todo.push_front(Todo::Rest(self.random.u64(..2_500)));
                 }
             }
@@ -419,7 +414,6 @@ impl Transactor {
         Str::from(format!("t{}", self.number))
     }
 
-    /// Whether it waits for the answer to this request.
     pub(super) fn awaits(&self, id: u64) -> bool {
         let outs = match self.todo.front() {
             Some(Todo::Write(outs)) => &outs[..],
@@ -433,13 +427,13 @@ impl Transactor {
         self.todo.is_empty() && (!self.stays || self.after_healing >= LAST_TRANSACTIONS)
     }
 
-    /// Nothing is left of what it knew.
+    /// Resets all producer state.
     pub(super) fn start_over(&mut self) {
         self.sent = None;
         self.todo = VecDeque::from([Todo::Initialize(None)]);
     }
 
-    /// What a request says, and the partition whose leader it goes to.
+    /// Builds the request for `todo`, addressed to the leader of `key`.
     pub(super) fn message(&self, id: u64, todo: &Todo, key: Key) -> Option<TransactionMessage> {
         let (producer, version) = (self.producer, self.version);
         let ask = match todo {
@@ -480,7 +474,7 @@ impl Transactor {
         Within { name: self.name(), producer: self.producer, adds }
     }
 
-    /// This request has done what it was for.
+    /// Marks a request as completed.
     fn done_with(&mut self, id: u64) {
         if let Some(Todo::Write(outs)) = self.todo.front_mut() {
             outs.retain(|out| !out.ids.contains(&id));
@@ -491,7 +485,7 @@ impl Transactor {
         self.todo.pop_front();
     }
 
-    /// It goes on with another epoch, in which sequence numbers begin anew.
+    /// Switches to a new epoch and resets the sequence numbers.
     fn begin_with(&mut self, producer: Producer) {
         (self.producer, self.has_used_epoch) = (producer, false);
         self.sequences.clear();

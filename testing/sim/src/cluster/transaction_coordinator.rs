@@ -1,10 +1,9 @@
 //! [`Transactions`]: the transactional ids of a partition of `__transaction_state`, as its leader keeps them. As `broker::transactions`
-//! loads them, and gives them up.
+//! loads them, and unloads them.
 //!
-//! What a broker is asked for transactions, and whom it sends the question on to.
+//! Handling and forwarding of transaction requests in a broker.
 //!
-//! What a coordinator of transactions wants to be done, as `broker::transactions` does it around
-//! [`transactions::Coordinator`].
+//! Executes the outputs of [`transactions::Coordinator`], as `broker::transactions` does.
 
 use std::collections::VecDeque;
 
@@ -34,22 +33,20 @@ const SETTINGS: Settings = Settings {
 /// How long a coordinator waits for a producer id.
 const PRODUCER_ID_MS: u64 = 1_500;
 
-/// What a broker runs for the partition. Who waits: address in the network, and request.
+/// A partition's coordinator. Waiters are identified by network address and request id.
 pub(super) type Coordinator = transactions::Coordinator<(usize, u64)>;
-/// What it wants to be done.
 pub(super) type Outputs = Vec<Output<(usize, u64)>>;
 
-/// What a coordinator knows under one leadership.
+/// Coordinator state for one leader epoch.
 #[derive(Debug)]
 pub(super) struct Transactions {
     pub(super) epoch: i32,
     /// `None` until everything that its predecessors wrote is committed and read.
     pub(super) coordinator: Option<Coordinator>,
-    /// When it wants to be woken, by the clock of the machine.
+    /// Next wakeup, in the machine's local time.
     pub(super) wake_at: u64,
 }
 
-/// Who is answered.
 fn who(output: &Output<(usize, u64)>) -> Option<(usize, u64)> {
     match output {
         Output::Answer(who, _) => Some(*who),
@@ -67,8 +64,8 @@ impl World {
         Now { monotonic_ms: u64::try_from(monotonic).unwrap_or(0), wall_ms }
     }
 
-    /// The level of `transaction.version` that a machine knows of: each hears of a new one at its
-    /// own time.
+    /// Returns the `transaction.version` known to a machine. Each sees changes with a different
+    /// delay.
     fn transaction_version(&self, machine: usize) -> TransactionVersion {
         self.plan.transactions.version(self.now(), 170 * machine as u64)
     }
@@ -80,15 +77,14 @@ impl World {
         }
     }
 
-    /// This machine leads the partition under another epoch than before, or (`None`) leads it no
-    /// more.
+    /// Handles a new leader epoch for the partition, or loss of leadership (`None`).
     pub(super) fn take_transactions(&mut self, machine: usize, key: Key, epoch: Option<i32>) {
         let Some(process) = self.process(machine) else { return };
         let Some(hosted) = process.partitions.get_mut(&key) else { return };
         let new = |epoch| Box::new(Transactions { epoch, coordinator: None, wake_at: u64::MAX });
         let before = std::mem::replace(&mut hosted.transactions, epoch.map(new));
         let mut waiting = before.and_then(|of| of.coordinator).map_or(vec![], Coordinator::resign);
-        // The ids are in no order.
+        // Sort for determinism.
         waiting.sort_by_key(who);
         for output in waiting {
             if let Output::Answer(who, answer) = output {
@@ -101,8 +97,8 @@ impl World {
         }
     }
 
-    /// What the leader before has written and nobody has committed may be lost again, so it is read
-    /// when it is committed.
+    /// Loads the previous leader's records once they are committed, since uncommitted ones may be
+    /// lost.
     pub(super) fn load_transactions(&mut self, machine: usize, key: Key) -> Result<(), String> {
         let now = self.transactions_now(machine);
         let (cluster, settings) = (self.transaction_version(machine), self.transaction_settings());
@@ -153,10 +149,10 @@ impl World {
         Ok(())
     }
 
-    /// Does something with a coordinator, and carries out what it wants.
+    /// Runs a closure on a coordinator and executes its outputs.
     ///
     /// # Errors
-    /// It cannot serve.
+    /// If the coordinator is unavailable.
     pub(super) fn with_transactions(
         &mut self,
         machine: usize,
@@ -172,7 +168,7 @@ impl World {
         Ok(())
     }
 
-    /// A time may have come that a coordinator has named.
+    /// Wakes a coordinator if its deadline has passed.
     pub(super) fn wake_transactions(
         &mut self,
         machine: usize,
@@ -183,7 +179,7 @@ impl World {
         let of = self.transactions(machine, &key);
         if let Some(of) = of.filter(|of| of.epoch == epoch && of.wake_at != u64::MAX) {
             if of.wake_at > now.monotonic_ms {
-                // The machine's clock is slow, or another task comes for it.
+                // The machine's clock is slow, or another wakeup is scheduled.
                 let delay = of.wake_at - now.monotonic_ms;
                 self.task(machine, delay, Task::Transactions(key, epoch));
             } else {
@@ -230,8 +226,8 @@ impl World {
         }
     }
 
-    /// Before version 2 nothing says which of a producer's transactions a request belongs to. A
-    /// connection that was given up hardly ever delivers one so late, so here it never does.
+    /// Before version 2, a request does not identify its transaction. An abandoned connection
+    /// almost never delivers a request this late, so the simulation drops it.
     fn comes_too_late(&self, from: usize, message: &TransactionMessage) -> bool {
         use TransactionMessage as M;
         if let M::Mark { id, mark, .. } = message {
@@ -250,8 +246,8 @@ impl World {
         self.send(machine, to, Message::Transaction(Box::new(answer)));
     }
 
-    /// As in the broker's API, no partition is added or verified that the coordinator's metadata
-    /// lacks: it would take that one for deleted, and send it no marker.
+    /// Rejects partitions missing from the coordinator's metadata, as the broker's API does. The
+    /// coordinator would treat them as deleted and send no marker.
     fn knows_partitions(&mut self, machine: usize, ask: &Ask) -> Result<(), ErrorCode> {
         let partitions = match ask {
             Ask::Add { partitions, .. } => partitions.as_slice(),
@@ -263,7 +259,7 @@ impl World {
         known.then_some(()).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
     }
 
-    /// A question for the coordinator of a transactional id.
+    /// Handles a request to the transaction coordinator.
     fn coordinate(&mut self, machine: usize, who: (usize, u64), key: Key, name: &Str, ask: Ask) {
         let refused = match &ask {
             Ask::Initialize { .. } => |error| Answer::Initialized(Err(error)),
@@ -296,7 +292,7 @@ impl World {
         }
     }
 
-    /// Whether this machine leads the partition, as far as it knows.
+    /// Checks that this machine considers itself the partition leader.
     fn leads_transactions(&mut self, machine: usize, key: &Key) -> Result<(), ErrorCode> {
         let process = self.process(machine).filter(|process| process.serving);
         let hosted = process.and_then(|process| process.partitions.get(key));
@@ -305,7 +301,7 @@ impl World {
         led.map(drop).ok_or(ErrorCode::NOT_COORDINATOR)
     }
 
-    /// Records whose transactions have ended, with a list of those that were aborted.
+    /// Reads records of completed transactions, with the list of aborted transactions.
     fn read_stable(
         &mut self,
         machine: usize,
@@ -343,7 +339,7 @@ impl World {
         Ok(Stable { end, bytes, aborted })
     }
 
-    /// Carries out what a coordinator wants, and what follows from that.
+    /// Executes a coordinator's outputs and any follow-up outputs.
     pub(super) fn carry_out_transactions(&mut self, machine: usize, key: Key, outputs: Outputs) {
         let (mut outputs, mut waits) = (VecDeque::from(outputs), Vec::new());
         let hasty = self.has(Mistake::TransactionsDecidedEarly);
@@ -381,7 +377,7 @@ impl World {
                 }
             }
         }
-        // What is committed at once is the next thing that the coordinator hears of.
+        // Immediate commits reach the coordinator before any other event.
         for (what, appended) in waits {
             self.wait(machine, key, (machine, 0), what, appended);
         }
@@ -398,8 +394,7 @@ impl World {
         self.append_checked(machine, key, &batch, Check::Coordinator(None))
     }
 
-    /// What a coordinator of long ago has left: producers that have gone through almost all of
-    /// their epochs.
+    /// Seeds the log with producers whose epochs are nearly exhausted.
     pub(super) fn write_old_ids(&mut self, machine: usize, key: Key) {
         let (_, wall) = self.clocks(machine);
         let records = (0..self.plan.transactions.ids).filter_map(|number| {
@@ -426,7 +421,7 @@ impl World {
         self.send(machine, to, Message::Transaction(Box::new(answer)));
     }
 
-    /// More of a partition is committed.
+    /// Handles an advance of the partition's high watermark.
     pub(super) fn transactions_committed(&mut self, machine: usize, key: Key) {
         let Some(process) = self.process(machine) else { return };
         let Some(hosted) = process.partitions.get(&key) else { return };
@@ -437,7 +432,7 @@ impl World {
         }
     }
 
-    /// Records of transactional ids are committed, or will not be in time.
+    /// Handles the commit or timeout of transaction state records.
     pub(super) fn transaction_written(
         &mut self,
         machine: usize,
@@ -451,7 +446,7 @@ impl World {
         }
     }
 
-    /// The controller has given a coordinator a producer id, or has not answered.
+    /// Handles the response to a producer id request, or its timeout.
     pub(super) fn given_producer_id(
         &mut self,
         machine: usize,

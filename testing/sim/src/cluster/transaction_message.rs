@@ -1,4 +1,4 @@
-//! What goes over the simulated network for transactions.
+//! Transaction messages on the simulated network.
 
 use bytes::Bytes;
 use protocol::{ErrorCode, Str};
@@ -7,12 +7,10 @@ use transactions::{Answer, Producer, TopicPartition, TransactionVersion};
 
 use super::message::{GroupOffsets, Key};
 
-/// A message about transactions; `id` names a request at its sender, and comes back with the
-/// answer.
+/// A transaction message. `id` correlates a request with its response.
 #[derive(Debug, Clone)]
 pub(super) enum TransactionMessage {
-    /// For the coordinator of a transactional id, from its producer or from the leader of a
-    /// partition.
+    /// A request to a transaction coordinator, from a producer or a partition leader.
     Ask {
         id: u64,
         key: Key,
@@ -23,21 +21,21 @@ pub(super) enum TransactionMessage {
         id: u64,
         answer: Answer,
     },
-    /// For the leader of a partition. The answer is that to every other batch.
+    /// A request to a partition leader, which sends an ordinary produce response.
     Produce {
         id: u64,
         key: Key,
         within: Within,
         batch: Bytes,
     },
-    /// For the coordinator of a group: offsets that count when the transaction is committed.
+    /// Sends a group coordinator offsets that take effect when the transaction commits.
     Commit {
         id: u64,
         key: Key,
         within: Within,
         offsets: GroupOffsets,
     },
-    /// What a group has committed, when no transaction can change it any more; -1: nothing.
+    /// Fetches a group's stable committed offset, or -1 if there is none.
     Offset {
         id: u64,
         key: Key,
@@ -58,13 +56,13 @@ pub(super) enum TransactionMessage {
         id: u64,
         result: Result<(), ErrorCode>,
     },
-    /// A reader leaves out what was aborted.
+    /// A `read_committed` fetch.
     Read {
         id: u64,
         key: Key,
         leader_epoch: i32,
         offset: i64,
-        /// A follower may answer.
+        /// Allows fetching from a follower.
         elsewhere: bool,
     },
     IsRead {
@@ -73,7 +71,6 @@ pub(super) enum TransactionMessage {
     },
 }
 
-/// What the coordinator of a transactional id is asked.
 #[derive(Debug, Clone)]
 pub(super) enum Ask {
     Initialize { expected: Option<Producer>, timeout_ms: i32 },
@@ -82,7 +79,6 @@ pub(super) enum Ask {
     End { producer: Producer, commit: bool, version: TransactionVersion },
 }
 
-/// The transaction that something belongs to.
 #[derive(Debug, Clone)]
 pub(super) struct Within {
     /// The transactional id.
@@ -92,7 +88,6 @@ pub(super) struct Within {
     pub(super) adds: bool,
 }
 
-/// How a transaction ends.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Mark {
     pub(super) producer: Producer,

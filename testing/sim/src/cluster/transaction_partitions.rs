@@ -1,9 +1,9 @@
 //! Transaction handling on partition leaders.
 //!
-//! Before a partition takes the first records of a transaction, its leader asks the transaction's
-//! coordinator, as `broker::transactions::verify` does.
+//! Verifies a transaction with its coordinator before the first append to a partition, as
+//! `broker::transactions::verify` does.
 //!
-//! How the partitions of a transaction learn its end: markers on their way, and in the logs.
+//! Sending and appending of transaction markers.
 
 use bytes::Bytes;
 use groups::EndedTransaction;
@@ -20,25 +20,24 @@ use super::transaction_message::{Ask, Mark, TransactionMessage, Within};
 use super::world::World;
 use super::{Mistake, OFFSETS_TOPIC};
 
-/// How long a leader waits for the coordinator's answer, and how long it asks again.
+/// Timeout for the coordinator's response and for retries.
 const VERIFY_TIMEOUT_MS: u64 = 500;
 /// `add.partitions.to.txn.retry.backoff.ms`.
 const AGAIN_MS: u64 = 10;
 /// `add.partitions.to.txn.retry.backoff.max.ms`.
 const LONGEST_MS: u64 = 80;
-/// How long a coordinator waits for an answer.
+/// Timeout of a marker request.
 const MARKER_TIMEOUT_MS: u64 = 900;
 
-/// What is to be appended in a transaction.
+/// A pending transactional append.
 #[derive(Debug, Clone)]
 pub(super) enum Wanted {
-    /// A producer's batch.
     Batch(Bytes),
-    /// What a group has read.
+    /// A group's consumed offsets.
     Offsets(GroupOffsets),
 }
 
-/// What waits for a coordinator's answer.
+/// An append awaiting the coordinator's response.
 #[derive(Debug, Clone)]
 pub(super) struct Verifying {
     who: (usize, u64),
@@ -46,11 +45,11 @@ pub(super) struct Verifying {
     within: Within,
     wanted: Wanted,
     verification: Verification,
-    /// Until when the coordinator is asked again that is busy with the transaction before.
+    /// Retry deadline while the coordinator completes the previous transaction.
     again_until: u64,
 }
 
-/// What a producer is told where the coordinator does not agree.
+/// Maps a verification error to the error returned to the producer.
 fn for_producer(error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::PRODUCER_FENCED => ErrorCode::INVALID_PRODUCER_EPOCH,
@@ -64,7 +63,7 @@ fn for_producer(error: ErrorCode) -> ErrorCode {
 /// A marker that a coordinator has sent to a partition.
 #[derive(Debug)]
 pub(super) struct Marking {
-    /// The coordinator's partition, and the epoch of its leadership.
+    /// The coordinator's partition and leader epoch.
     key: Key,
     epoch: i32,
     markers: Markers,
@@ -72,7 +71,7 @@ pub(super) struct Marking {
 }
 
 impl World {
-    /// Appends at once where the transaction runs already, else once the coordinator has agreed.
+    /// Appends immediately if the transaction is ongoing, otherwise after verification.
     pub(super) fn begin_verification(
         &mut self,
         machine: usize,
@@ -113,7 +112,6 @@ impl World {
         }
     }
 
-    /// Asks the coordinator of the transactional id.
     fn verify(&mut self, machine: usize, of: Verifying) {
         let Some(process) = self.process(machine) else { return };
         let image = &process.applied;
@@ -139,7 +137,6 @@ impl World {
         self.task(machine, VERIFY_TIMEOUT_MS, Task::VerifyTimeout(id));
     }
 
-    /// The coordinator has answered.
     pub(super) fn verified(&mut self, machine: usize, id: u64, answer: Answer) {
         let Answer::Added(mut result) = answer else { return };
         if result == Err(ErrorCode::PRODUCER_FENCED) && self.has(Mistake::FencedTaken) {
@@ -153,7 +150,8 @@ impl World {
                 let shown = Some(of.verification);
                 self.append_within(machine, of.who, of.key, (&of.within, shown), of.wanted);
             }
-            // The transaction before is ending: its producer begins the next without a round trip.
+            // The previous transaction is still completing. Retrying here saves the producer a
+            // round trip.
             Err(ErrorCode::CONCURRENT_TRANSACTIONS)
                 if of.within.adds && now + AGAIN_MS < of.again_until =>
             {
@@ -219,8 +217,7 @@ impl World {
         }
     }
 
-    /// Sends markers to the leaders of their partitions. Gives what follows from what is known at
-    /// once.
+    /// Sends markers to the partition leaders and returns any immediate outputs.
     pub(super) fn send_markers(&mut self, machine: usize, key: Key, markers: &Markers) -> Outputs {
         let now = self.transactions_now(machine);
         let Some(process) = self.process(machine) else { return Vec::new() };
@@ -262,7 +259,7 @@ impl World {
         }
     }
 
-    /// A partition has answered to a marker, or has not in time.
+    /// Handles the response to a marker request, or its timeout.
     pub(super) fn marked(&mut self, machine: usize, id: u64, result: Result<(), ErrorCode>) {
         let Some(process) = self.process(machine) else { return };
         let Some(Marking { key, epoch, markers, partition }) = process.marking.remove(&id) else {
@@ -276,7 +273,7 @@ impl World {
         }
     }
 
-    /// Writes a marker to a partition that is led here; answers when it is committed.
+    /// Appends a marker to a local leader and responds once it is committed.
     pub(super) fn write_marker(
         &mut self,
         machine: usize,
@@ -307,7 +304,7 @@ impl World {
         }
     }
 
-    /// A marker is committed, or cannot be in time.
+    /// Handles the commit or timeout of a marker.
     pub(super) fn marker_written(
         &mut self,
         machine: usize,
@@ -321,7 +318,8 @@ impl World {
         let hosted = process.partitions.get_mut(&key);
         let mut result = result;
         if let Some(hosted) = hosted.filter(|of| result.is_ok() && of.is_offsets()) {
-            // It may have been given up meanwhile, and be read without this marker.
+            // The coordinator may have been unloaded meanwhile, and be reloading without this
+            // marker.
             match hosted.coordinator.as_mut().filter(|of| of.loaded) {
                 Some(coordinator) => coordinator.groups.end_transaction(ended, now),
                 None => result = Err(ErrorCode::NOT_LEADER_OR_FOLLOWER),
@@ -340,7 +338,6 @@ impl World {
         self.send(machine, to, Message::Transaction(Box::new(answer)));
     }
 
-    /// The partition that has this name here.
     fn key_of(
         &mut self,
         machine: usize,
@@ -352,13 +349,11 @@ impl World {
         found.map(|(key, _)| *key).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
     }
 
-    /// Whether this is the partition of `__consumer_offsets`.
     pub(super) fn offsets_partition() -> TopicPartition {
         (Str::from_static(OFFSETS_TOPIC), 0)
     }
 }
 
-/// Whether the groups of a partition of `__consumer_offsets` are loaded here.
 fn has_groups(hosted: &Hosted) -> bool {
     hosted.coordinator.as_ref().is_some_and(|of| of.loaded)
 }

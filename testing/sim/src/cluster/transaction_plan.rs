@@ -5,30 +5,29 @@ use transactions::TransactionVersion;
 use super::Scenario;
 use super::plan::Plan;
 
-/// Every so many runs of the other scenarios have transactions, too.
+/// One in this many runs of the other scenarios also uses transactions.
 const ONE_IN: u8 = 5;
 
-/// The transactions of a run.
 #[derive(Debug, Clone, Default)]
 pub(super) struct TransactionPlan {
-    /// Transactional ids, each of two producers.
+    /// Number of transactional ids, each shared by two producers.
     pub(super) ids: usize,
-    /// The level of `transaction.version` at first.
+    /// The initial `transaction.version` level.
     first: TransactionVersion,
     /// When another level is finalized, if ever.
     changes_at: Option<u64>,
-    /// The epochs of the producers are almost used up.
+    /// Whether producer epochs are nearly exhausted.
     pub(super) are_old: bool,
-    /// Ids are forgotten that nobody has used for some seconds.
+    /// Whether ids expire after a few idle seconds.
     pub(super) expire: bool,
 }
 
 impl TransactionPlan {
-    /// For a run that is planned otherwise. What was deleted, or lost in an unclean election,
-    /// cannot be read whole.
+    /// Plans transactions for an existing plan. Transactions cannot be read in full after deletions
+    /// or unclean elections.
     pub(super) fn of(plan: &Plan, random: &fastrand::Rng) -> Self {
         let is_theirs = plan.scenario == Scenario::Transactions;
-        // Runs without transactions are what they would be if there were none.
+        // Clone the generator so that runs without transactions are unaffected.
         let mut own = random.clone();
         let some = own.u8(..ONE_IN) == 0 && !plan.unclean && !plan.deletes();
         if !is_theirs && !some {
@@ -45,12 +44,12 @@ impl TransactionPlan {
         Self { ids, first, changes_at, are_old: own.u8(..3) == 0, expire: own.u8(..4) == 0 }
     }
 
-    /// For the workers of a Streams app, which bring their own ids.
+    /// Returns the plan for Streams workers, which supply their own ids.
     pub(super) fn of_app() -> Self {
         Self { first: TransactionVersion::V2, ..Self::default() }
     }
 
-    /// The finalized level of `transaction.version`, as somebody knows it who hears of it so late.
+    /// Returns the finalized `transaction.version` as seen with a delay of `late`.
     pub(super) fn version(&self, now: u64, late: u64) -> TransactionVersion {
         let is_changed = self.changes_at.is_some_and(|at| now >= at + late);
         if is_changed != self.first.raises_epoch() {
@@ -60,7 +59,7 @@ impl TransactionPlan {
         }
     }
 
-    /// Readers that leave out what was aborted.
+    /// Returns the number of `read_committed` readers.
     pub(super) fn readers(&self) -> usize {
         self.ids.min(1)
     }

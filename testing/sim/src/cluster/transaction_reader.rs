@@ -16,30 +16,28 @@ pub(super) struct Reader {
     lanes: Vec<Lane>,
 }
 
-/// A record that a reader shows: number of its transaction; its partition, and its number there.
+/// A visible record: transaction number, then partition and record number within it.
 type Found = (i64, (i32, u32));
 
-/// What a reader has asked for.
 #[derive(Clone, Copy)]
 struct Asked {
     id: u64,
     key: Key,
-    /// The leader's, as far as the reader knows.
+    /// The last known leader epoch.
     epoch: i32,
-    /// Of a replica that need not lead.
+    /// Whether the request went to a replica that may be a follower.
     elsewhere: bool,
     until: u64,
 }
 
-/// One partition, as the reader knows it.
 #[derive(Default)]
 struct Lane {
     position: i64,
-    /// Request, partition, the leader's epoch, and how long it is waited for.
+    /// The in-flight request.
     asked: Option<Asked>,
-    /// The next read goes to the leader, whatever else.
+    /// Forces the next read to go to the leader.
     leader_next: bool,
-    /// The last stable offset that was told last, by leader epoch.
+    /// The most recently reported last stable offset, by leader epoch.
     ends: BTreeMap<i32, i64>,
 }
 
@@ -121,14 +119,14 @@ impl World {
     }
 }
 
-/// The whole batches from `position` on, each with whether a reader shows it: no markers and
-/// nothing aborted, as Kafka's consumers pick them.
+/// Returns the complete batches from `position` and whether each is visible. As in Kafka's
+/// consumers, markers and aborted batches are hidden.
 pub(super) fn pick(position: i64, stable: Stable) -> Vec<(Batch, bool)> {
     let Stable { bytes, mut aborted, .. } = stable;
     aborted.sort_by_key(|of| of.first_offset);
     let (mut aborted, mut now) = (aborted.into_iter().peekable(), BTreeSet::new());
     let mut picked = Vec::new();
-    // The last one may be cut off.
+    // The last batch may be truncated.
     for batch in batches(bytes).map_while(Result::ok) {
         let header = batch.header();
         if header.next_offset() <= position {
@@ -147,7 +145,7 @@ pub(super) fn pick(position: i64, stable: Stable) -> Vec<(Batch, bool)> {
     picked
 }
 
-/// Where it is read on, and the records of transactions that a reader shows.
+/// Returns the next fetch position and the visible transactional records.
 fn visible(mut position: i64, stable: Stable) -> Result<(i64, Vec<Found>), String> {
     let (end, mut found) = (stable.end, Vec::new());
     for (batch, is_shown) in pick(position, stable) {
@@ -164,7 +162,6 @@ fn visible(mut position: i64, stable: Stable) -> Result<(i64, Vec<Found>), Strin
     Ok((position, found))
 }
 
-/// What the records of a transaction say.
 fn records(batch: &Batch) -> Result<Vec<Found>, String> {
     let mut found = Vec::new();
     for record in batch.records().map_err(|error| error.to_string())? {

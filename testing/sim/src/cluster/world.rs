@@ -1,8 +1,8 @@
-//! [`World`]: time, events, what happens next.
+//! [`World`]: the simulated clock and event queue.
 //!
-//! A run from its first event to its last.
+//! The main loop of a run.
 //!
-//! Hands every event, task and message to what deals with it.
+//! Dispatches events, tasks and messages to their handlers.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,18 +23,16 @@ use super::{Bug, FAULTS_MS, HEAL_MS, Mistake, Report, Scenario};
 use crate::network::{Network, Weather};
 use crate::seams::Seeded;
 
-/// Answers of the active controller that have not been sent yet: machine, who asked, request,
-/// answer.
+/// Unsent controller responses: machine, requester, request id, response.
 pub(super) type Replies = Arc<Mutex<Vec<(usize, usize, u64, Reply)>>>;
 
-/// Everything that there is.
 pub(super) struct World {
     pub(super) now: u64,
     pub(super) events: BTreeMap<(u64, u64), Event>,
     next_event: u64,
     pub(super) plan: Plan,
     pub(super) machines: Vec<Machine>,
-    /// Their address in the network comes after the machines'; the last one is the administrator's.
+    /// Client network addresses follow the machines'. The last is the administrator's.
     pub(super) clients: Vec<Client>,
     pub(super) admin: Admin,
     pub(super) network: Network,
@@ -49,16 +47,16 @@ pub(super) struct World {
     pub(super) ambush: Option<Ambush>,
     pub(super) heir: Option<Heir>,
     pub(super) alone: Option<Alone>,
-    /// A machine that stays down, whoever wants to start it.
+    /// A machine that stays down despite start attempts.
     pub(super) absent: Option<usize>,
-    /// The machines that shall vote.
+    /// The desired voters.
     pub(super) voters: Vec<usize>,
-    /// Shared with each request to change the voters that a leader has not answered.
+    /// Cloned into each pending voter change request.
     pub(super) voter_requests: Arc<()>,
-    /// `min.insync.replicas` in the files that brokers read when they start.
+    /// `min.insync.replicas` in the brokers' static configuration.
     pub(super) started_with: usize,
-    /// If changelogs are compacted only while they end with a whole commit: where the last one ends
-    /// in each.
+    /// End of the last commit in each changelog. Set if changelogs are compacted only when they end
+    /// with a complete commit.
     pub(super) commit_ends: Option<BTreeMap<Key, i64>>,
 }
 
@@ -124,7 +122,7 @@ impl World {
         self.now
     }
 
-    /// What a person needs to follow a run.
+    /// Writes a trace message.
     pub(super) fn say(&self, what: impl FnOnce() -> String) {
         if self.trace {
             eprintln!("{:>6} {}", self.now, what());
@@ -135,7 +133,7 @@ impl World {
         self.bug == Some(Bug::Broker(mistake))
     }
 
-    /// What a machine has sent does not arrive any more, as in [`crate::quorum`].
+    /// Drops a machine's in-flight messages, as in [`crate::quorum`].
     pub(super) fn lose_messages_of(&mut self, machine: usize) {
         let sent = |event: &Event| matches!(event, Event::Arrives { from, .. } if *from == machine);
         self.events.retain(|_, event| !sent(event));
@@ -159,7 +157,7 @@ impl World {
         self.machines.len() + self.clients.len()
     }
 
-    /// Sends over the network; to itself at once.
+    /// Sends a message over the network. Loopback delivery is immediate.
     pub(super) fn send(&mut self, from: usize, to: usize, message: Message) {
         if from == to {
             return self.at(0, Event::Arrives { from, to, message });
@@ -172,7 +170,7 @@ impl World {
         }
     }
 
-    /// Starts the machines and who uses them.
+    /// Starts the machines and clients.
     pub(super) fn begin(&mut self) -> Result<(), String> {
         self.say(|| format!("{:?}", self.plan));
         for machine in 0..self.machines.len() {
@@ -186,7 +184,7 @@ impl World {
         Ok(())
     }
 
-    /// Lets an event happen, and fails if that breaks a promise.
+    /// Processes an event. Fails on an invariant violation.
     pub(super) fn step(&mut self, event: Event) -> Result<(), String> {
         self.happen(event)?;
         let violation = self.checker.violation.take();
@@ -219,9 +217,8 @@ impl World {
         Err(format!("no progress within {within} ms after everything was healed: {what}"))
     }
 
-    /// How long the cluster has to get on. Where replicas are filled at a bounded rate, also the
-    /// time that it takes one machine to be filled with all there is, twice: what was copied may be
-    /// given to another before it counts.
+    /// Returns the recovery timeout. With a throttle, it adds twice the time to copy all data to
+    /// one machine, since a copy may be reassigned before it completes.
     fn heal_ms(&self) -> u64 {
         let Some(throttle) = self.plan.throttle else { return HEAL_MS };
         let processes = self.machines.iter().filter_map(|machine| machine.process.as_ref());
@@ -251,7 +248,7 @@ impl World {
         if let Some(machine) = self.concerns(&event)
             && self.machines[machine].paused_until > self.now()
         {
-            // A paused machine finds what came meanwhile when it goes on.
+            // Defer the event until the machine resumes.
             let delay = self.machines[machine].paused_until - self.now();
             self.at(delay, event);
             return Ok(());
@@ -301,7 +298,7 @@ impl World {
         Ok(())
     }
 
-    /// The machine that something happens on.
+    /// Returns the machine that an event targets.
     fn concerns(&self, event: &Event) -> Option<usize> {
         let machine = match event {
             Event::Alarm { machine, .. } | Event::Task { machine, .. } => *machine,
@@ -375,10 +372,9 @@ impl World {
             Message::QuorumRequest { .. } | Message::QuorumResponse { .. } => {
                 self.quorum_hears(from, to, message)
             }
-            // A dead process's registration that arrives after its successor's costs eligibility,
-            // because it remembers less: safe, but a partition may be left without anybody to lead
-            // it. A connection that dies with its process hardly ever delivers one so late, so here
-            // it never does.
+            // Drop registrations from dead processes. One that arrives after its successor's is
+            // safe but costs eligibility and may leave a partition leaderless. Real connections
+            // almost never deliver that late.
             Message::Call { call: Call::Register { incarnation, .. }, .. }
                 if self.process(from).is_none_or(|process| process.incarnation != incarnation) =>
             {

@@ -1,10 +1,10 @@
-//! What must never happen, and what must hold after healing.
+//! Safety invariants, and liveness checks after healing.
 
 use super::configs::{JOBS, number};
 use super::worker::{Instance, Process};
 use super::world::{Checked, World};
 
-/// What is known of one job, over all workers.
+/// A job's history across all workers.
 #[derive(Debug, Clone, Copy, Default)]
 struct History {
     /// The id and the machine of the instance that made progress last.
@@ -14,10 +14,10 @@ struct History {
 }
 
 pub(super) struct Checker {
-    /// By the jobs' numbers.
+    /// Indexed by job number.
     jobs: Vec<History>,
     healed_at: Option<u64>,
-    /// Since when everything has been in order, and after how many rebalances.
+    /// The time and rebalance count at which the cluster became healthy.
     in_order_since: Option<(u64, u64)>,
 }
 
@@ -30,7 +30,7 @@ impl Checker {
         self.jobs[number].committed
     }
 
-    /// An instance reads a record of its source, and commits its position if `commits`.
+    /// Records that an instance read a source record, and committed its position if `commits`.
     pub(super) fn progress(
         &mut self,
         number: usize,
@@ -64,7 +64,7 @@ impl Checker {
 }
 
 impl World {
-    /// The machines whose process takes itself for the leader, but for one that is handling an
+    /// Returns the machines that consider themselves leader, except one currently handling an
     /// event.
     pub(super) fn leaders(&self) -> impl Iterator<Item = usize> {
         self.machines.iter().filter_map(|machine| {
@@ -80,7 +80,7 @@ impl World {
         }
     }
 
-    /// Whether everything has been in order, without a rebalance, for two session timeouts.
+    /// Returns whether the cluster has been healthy, without a rebalance, for two session timeouts.
     pub(super) fn check_healed(&mut self) -> Checked<bool> {
         let (result, rebalances) = (self.check_in_order(), self.report.rebalances);
         let since = self.checker.in_order_since.filter(|(_, then)| *then == rebalances);
@@ -96,8 +96,8 @@ impl World {
         Ok(false)
     }
 
-    /// Every job runs once and commits, nothing else runs, the workers are balanced, and all know
-    /// the one leader.
+    /// Checks that every job runs once and commits, nothing else runs, and workers are balanced and
+    /// agree on the leader.
     fn check_in_order(&self) -> Checked {
         let leader = self.leaders().next().ok_or("there is no leader")?;
         let mut missing = self.configs.work(self.configs.end());

@@ -1,6 +1,6 @@
-//! What a worker's group client sends, and when.
+//! Request scheduling in a worker's group client.
 //!
-//! What a worker's group client does with the coordinator's answers.
+//! Response handling in a worker's group client.
 
 use std::collections::HashMap;
 
@@ -13,12 +13,12 @@ use super::coordinator::{Caller, Request, Response};
 use super::worker::Process;
 use super::world::{BROKER, Checked, Event, WorkerEvent, World};
 
-/// The coordinator answers a join this long after the rebalance timeout at the latest.
+/// Maximum delay of a JoinGroup response beyond the rebalance timeout.
 const JOIN_GRACE_MS: u64 = 5_000;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum Stage {
-    /// JoinGroup or SyncGroup is under way, or about to be sent.
+    /// JoinGroup or SyncGroup is in flight or about to be sent.
     #[default]
     Joining,
     Stable,
@@ -28,7 +28,7 @@ pub(super) enum Stage {
     Away,
 }
 
-/// A request that waits for its answer.
+/// An in-flight request.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Call {
     pub(super) id: u64,
@@ -40,14 +40,14 @@ pub(super) struct Client {
     pub(super) stage: Stage,
     pub(super) member_id: Str,
     pub(super) instance_id: Option<Str>,
-    /// What heartbeats name; none are sent without one.
+    /// The generation sent in heartbeats. `None` disables them.
     pub(super) generation: Option<i32>,
     /// The generation of the last JoinGroup, and whether the worker leads it.
     pub(super) joined: (i32, bool),
     /// JoinGroup or SyncGroup.
     pub(super) joining: Option<Call>,
     pub(super) heartbeat: Option<Call>,
-    /// When the last request was sent that the coordinator accepted.
+    /// Send time of the last request that the coordinator accepted.
     pub(super) session_from: u64,
 }
 
@@ -134,7 +134,6 @@ impl World {
         (client.generation, client.heartbeat, client.joining) = (None, None, None);
     }
 
-    /// The member or the coordinator wants another generation.
     pub(super) fn begin_rebalance(process: &mut Process) {
         if process.client.stage == Stage::Stable {
             process.client.stage = Stage::Revoking;
@@ -179,7 +178,7 @@ impl World {
         let answer = match code {
             ErrorCode::NONE => Heartbeat::Accepted,
             ErrorCode::REBALANCE_IN_PROGRESS => Heartbeat::Rebalancing,
-            // While it joins, the answer to the join says what an error means.
+            // While joining, leave error handling to the join response.
             _ if process.client.stage == Stage::Joining => return,
             _ => {
                 if is_expulsion(code) || self.has_session_ended(process) {

@@ -1,9 +1,9 @@
-//! The config topic: what it says after each of its records.
+//! The state of the config topic at each offset.
 
 use connect_group::{Job, Work};
 use fastrand::Rng;
 
-/// Connectors that there are at first; the others of `NAMES` may be created.
+/// Initial number of connectors. The rest of `NAMES` may be created later.
 const CONNECTORS: usize = 40;
 const TASKS: usize = 100;
 const NAMES: usize = 48;
@@ -14,7 +14,7 @@ pub(super) const JOBS: usize = NAMES * (MAX_TASKS as usize + 1);
 #[derive(Debug, Clone, Copy)]
 struct Connector {
     tasks: u32,
-    /// The offset behind its last change.
+    /// The offset after the connector's last change.
     version: usize,
 }
 
@@ -63,7 +63,7 @@ impl ConfigTopic {
         work
     }
 
-    /// The version of a job's config, as a worker sees it that has read to `offset`.
+    /// Returns a job's config version as of `offset`.
     pub(super) fn version(&self, offset: usize, job: &Job) -> Option<usize> {
         self.states[offset][connector_index(job)].map(|connector| connector.version)
     }

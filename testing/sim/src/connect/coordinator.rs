@@ -1,6 +1,6 @@
-//! The product's coordinator on a log, which another broker reads back after a failover.
+//! The production coordinator on a simulated log, which another broker replays after a failover.
 //!
-//! Requests to the coordinator, and how the broker answers them.
+//! Coordinator requests and their handling in the broker.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -79,7 +79,7 @@ impl World {
         Now { monotonic_ms: self.broker.clock.at(self.now), wall_ms: self.now as i64 }
     }
 
-    /// Whether the group has no members, and its log says so.
+    /// Returns whether the group is empty both in memory and in the log.
     pub(super) fn is_group_empty(&self) -> bool {
         let cell = self.broker.coordinator.as_ref().and_then(|c| c.cell(&GROUP));
         self.broker.committed == self.broker.log.len()
@@ -117,7 +117,7 @@ impl World {
 
     fn load(&mut self, now: Now) -> Checked<Vec<Output<Caller>>> {
         let mut replay = Replay::default();
-        // Every record is the whole group.
+        // Each record is a full snapshot of the group.
         if let Some((key, value)) = self.broker.log.last() {
             replay.apply(record::decode(key, value.as_ref(), 0).map_err(|e| e.to_string())?);
         }
@@ -173,7 +173,7 @@ impl World {
     }
 
     pub(super) fn serve(&mut self, caller: Caller, request: Request) {
-        // What a process has sent arrives before its successor has started, or never.
+        // A process's messages arrive before its successor starts, or never.
         if self.machines[caller.machine].process.as_ref().is_some_and(|p| p.id != caller.process) {
             return;
         }
@@ -211,7 +211,7 @@ impl World {
         }
     }
 
-    /// A message was lost: its worker notices that soon, or only by its timeout.
+    /// Handles a lost message, which the worker detects either promptly or by timeout.
     pub(super) fn maybe_break_connection(&mut self, Caller { machine, process, request }: Caller) {
         if self.random.u8(..4) > 0 {
             let after = self.random.u64(10..2_000);

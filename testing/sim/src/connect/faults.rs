@@ -1,21 +1,19 @@
-//! What goes wrong when.
+//! Fault scheduling.
 //!
-//! The coordinator is away for longer than a lone worker's lease, and nothing else goes wrong.
+//! A single-fault scenario: a coordinator outage longer than the only worker's lease.
 
 use super::plan::pick;
 use super::world::{BROKER, Checked, Event, WorkerEvent, World};
 use crate::network::{Network, Weather};
 
-/// Faults in one run.
 pub(super) const FAULTS: u32 = 25;
 const LONG_OUTAGE_MS: u64 = 10 * 60 * 1000;
 
-/// A pause that begins right after the worker has sent a heartbeat, so that it reads an old answer
-/// when it wakes.
+/// A pause right after a heartbeat is sent, so that the worker reads a stale response on waking.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Ambush {
     pause_ms: u64,
-    /// The worker is cut off from then on, for so long.
+    /// Duration of the network partition that starts with the pause.
     cut_ms: u64,
 }
 
@@ -56,7 +54,8 @@ impl World {
         self.plan.slow_stops = 0;
         self.machines.iter_mut().for_each(|machine| machine.ambush = None);
         self.checker.healed(self.now);
-        // A last worker is replaced: no later fault causes the rebalance that assigns its jobs.
+        // Replace one final worker, so that no later fault triggers the rebalance that assigns its
+        // jobs.
         if self.random.bool() {
             let machine = self.random.usize(..self.machines.len());
             self.kill(machine);
@@ -64,7 +63,7 @@ impl World {
         self.after(0, Event::CheckHealed);
     }
 
-    /// How long the next fault lasts: mostly about as long as a timeout.
+    /// Picks the next fault's duration, usually close to a timeout.
     fn outage_ms(&mut self) -> u64 {
         let ms = match self.random.u8(..40) {
             0 => LONG_OUTAGE_MS,
@@ -87,7 +86,7 @@ impl World {
         }
     }
 
-    /// A process has ended. The next one has its URL or, like a new pod, another.
+    /// Schedules a restart with the same URL or, like a new pod, a different one.
     pub(super) fn restart_later(&mut self, machine: usize) {
         self.trace(format_args!("worker {machine} has ended"));
         self.report.deaths += 1;
@@ -135,7 +134,7 @@ impl World {
         }
     }
 
-    /// The leader writes a few records, and each worker reads them with a lag of its own.
+    /// Writes a few config records, which each worker reads with a different lag.
     fn change_configs(&mut self) {
         if !self.leaders().any(|leader| self.is_connected(leader)) {
             return;
@@ -155,7 +154,7 @@ impl World {
     pub(super) fn run_outage(&mut self) -> Checked {
         self.machines.truncate(1);
         (self.plan.workers, self.plan.slow_stops) = (1, 0);
-        // A worker that misses an answer may miss a generation, and then has to drop its jobs.
+        // A worker that misses a response may miss a generation, and must then drop its jobs.
         self.network = Network::new(Weather { lost: 0, twice: 0, late: 0 });
         self.start();
         self.run_until_in_order()?;
@@ -176,7 +175,7 @@ impl World {
         }
     }
 
-    /// Until every job runs, and has committed since the call.
+    /// Runs until every job is running and has committed since this call.
     fn run_until_in_order(&mut self) -> Checked {
         self.checker.healed(self.now);
         self.after(0, Event::CheckHealed);

@@ -1,8 +1,7 @@
-//! Connect workers that share connectors and tasks, from a seed: the product's
-//! [`connect_group::Member`] in each worker, and the product's [`groups::Coordinator`] in the
-//! broker.
+//! Seeded simulation of a Connect cluster, with the production [`connect_group::Member`] in each
+//! worker and [`groups::Coordinator`] in the broker.
 //!
-//! | module | what |
+//! | module | purpose |
 //! |---|---|
 //! | `plan` | the settings that a seed chooses |
 //! | `world` | time, events, the network |
@@ -11,7 +10,7 @@
 //! | `worker` | a worker process, which reads configs and runs jobs |
 //! | `configs` | the config topic |
 //! | `faults` | kills, pauses, partitions, failovers, config changes and coordinator outages |
-//! | `check` | what must never happen, and what must hold after healing |
+//! | `check` | safety invariants, and liveness after healing |
 //!
 //! Not simulated: a replaced coordinator that still answers heartbeats, and a JoinGroup that
 //! arrives after a later one of the same worker. The group protocol protects against neither. Nor
@@ -31,31 +30,31 @@ pub use connect_group::Planted as Bug;
 use crate::Violation;
 use world::{Checked, World};
 
-/// What a run did.
+/// Statistics of a run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Report {
-    /// Assignments that leaders made.
+    /// Assignments computed by leaders.
     pub rebalances: u64,
-    /// Times that a connector or task was started.
+    /// Connector and task starts.
     pub starts: u64,
     /// Workers that were killed or shut down.
     pub deaths: u64,
-    /// Times that a worker was out of the group without having left.
+    /// Evictions of workers from the group.
     pub expulsions: u64,
-    /// Times that suspended jobs went on.
+    /// Resumptions of suspended jobs.
     pub resumptions: u64,
     /// Pauses and partitions of 10 minutes.
     pub long_outages: u64,
-    /// Times that another broker became the coordinator.
+    /// Coordinator failovers.
     pub failovers: u64,
     /// Records in the config topic.
     pub config_changes: u64,
-    /// How long the run was by its own time.
+    /// Simulated duration of the run.
     pub simulated_ms: u64,
 }
 
 impl Report {
-    /// Adds another run's.
+    /// Adds another run's statistics.
     pub fn add(&mut self, other: &Report) {
         self.rebalances += other.rebalances;
         self.starts += other.starts;
@@ -73,15 +72,15 @@ impl Report {
 /// written to standard error.
 ///
 /// # Errors
-/// The first broken promise; its step is the simulation's time in milliseconds.
+/// Returns the first invariant violation. Its step is the simulated time in milliseconds.
 pub fn run(seed: u64, bug: Option<Bug>, trace: bool) -> Result<Report, Violation> {
     report_of(seed, World::new(seed, bug, trace), World::run)
 }
 
-/// Runs one worker whose coordinator is away for longer than its lease, and comes back.
+/// Runs one worker through a coordinator outage longer than its lease.
 ///
 /// # Errors
-/// As [`run`], and when the suspended jobs do not go on where they were.
+/// As for [`run`], or if suspended jobs do not resume from their positions.
 pub fn run_outage(seed: u64, bug: Option<Bug>, trace: bool) -> Result<Report, Violation> {
     report_of(seed, World::new(seed, bug, trace), World::run_outage)
 }
@@ -95,7 +94,7 @@ fn report_of(
     Ok(Report { simulated_ms: world.now, ..world.report })
 }
 
-/// What the first of `seeds` that shows a planted bug finds.
+/// Returns the violation from the first of `seeds` seeds that exposes an injected bug.
 pub fn find(bug: Bug, seeds: u64) -> Option<Violation> {
     (0..seeds).find_map(|seed| run(seed, Some(bug), false).err())
 }

@@ -6,10 +6,10 @@ use fastrand::Rng;
 #[derive(Debug, Clone)]
 pub(super) struct Plan {
     pub(super) workers: usize,
-    /// Of every worker, but for its URL.
+    /// Shared by all workers, except for the URL.
     pub(super) settings: Settings,
     pub(super) heartbeat_ms: u64,
-    /// Of 1000 jobs so many take up to twice the rebalance timeout to stop.
+    /// Jobs per 1000 that take up to twice the rebalance timeout to stop.
     pub(super) slow_stops: u32,
 }
 
@@ -41,8 +41,8 @@ impl Plan {
         self.settings.rebalance_timeout_ms.into()
     }
 
-    /// How long the workers have after healing: for slow stops and lost requests from before, and
-    /// the delay for a missing worker.
+    /// Returns the recovery timeout, which covers slow stops, lost requests and the rebalance delay
+    /// for a missing worker.
     pub(super) fn healing_ms(&self) -> u64 {
         4 * self.rebalance_ms() + 8 * self.session_ms() + u64::from(self.settings.max_delay_ms)
     }

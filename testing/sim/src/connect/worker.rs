@@ -1,8 +1,8 @@
-//! A worker's machine and process: passes events to the product's [`Member`], and carries out its
+//! A worker's machine and process. Passes events to the production [`Member`] and executes its
 //! actions.
 //!
-//! Connectors and tasks on a worker. Each reads a source from its committed position on, whenever
-//! the member lets it.
+//! Connectors and tasks on a worker. Each reads a source from its committed position while the
+//! member permits it.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ pub(super) struct Machine {
     pub(super) clock: MachineClock,
     pub(super) process: Option<Box<Process>>,
     pub(super) paused_until: u64,
-    /// Its reader of the config topic gets nothing until then.
+    /// The config topic reader is stalled until this time.
     pub(super) stalled_until: u64,
     pub(super) ambush: Option<Ambush>,
 }
@@ -42,30 +42,30 @@ impl Machine {
 pub(super) struct Process {
     pub(super) id: u64,
     pub(super) machine: usize,
-    /// By its machine's clock.
+    /// The machine's local time.
     pub(super) now: u64,
     pub(super) member: Member,
     pub(super) client: Client,
-    /// By the jobs' numbers.
+    /// Keyed by job number.
     pub(super) jobs: BTreeMap<usize, Instance>,
-    /// How far it has read the config topic.
+    /// Read position in the config topic.
     pub(super) config_offset: usize,
     /// The config offset of its last assignment.
     pub(super) assigned_by: usize,
-    /// The earliest deadline for which an event waits.
+    /// The earliest deadline with a scheduled event.
     deadline: Option<u64>,
-    /// It stops its jobs without asking the member, and then leaves.
+    /// Whether the process is stopping its jobs, bypassing the member, before leaving the group.
     is_closing: bool,
 }
 
-/// A job from its start on one worker until it has stopped.
+/// One run of a job on one worker.
 #[derive(Debug)]
 pub(super) struct Instance {
     pub(super) job: Job,
-    /// Higher for one that was started later.
+    /// Increases in start order.
     pub(super) id: u64,
     pub(super) machine: usize,
-    /// How far it has read its source.
+    /// Read position in the source.
     pub(super) position: u64,
     pub(super) is_stopping: bool,
 }
@@ -129,7 +129,7 @@ impl World {
 
     fn handle(&mut self, process: &mut Process, event: WorkerEvent) -> Checked {
         match event {
-            // Jobs run on threads of their own, whether the member is polled or not.
+            // Jobs run on separate threads, whether or not the member is polled.
             WorkerEvent::Work => return self.work(process),
             WorkerEvent::Deadline => process.deadline = None,
             WorkerEvent::ReadConfigs => self.read_configs(process),
@@ -228,7 +228,7 @@ impl World {
         }
     }
 
-    /// A job commits a last time, if it may, and ends.
+    /// Stops a job, after a final commit if permitted.
     pub(super) fn job_stopped(&mut self, process: &mut Process, job: &Job) -> Checked {
         if let Some(mut instance) = process.jobs.remove(&number(job))
             && process.member.may_run(process.now)
@@ -243,7 +243,7 @@ impl World {
         Ok(())
     }
 
-    /// Jobs that are cut off from the broker still reach their sources, but commit nothing.
+    /// Jobs partitioned from the broker still read their sources, but cannot commit.
     pub(super) fn work(&mut self, process: &mut Process) -> Checked {
         let after = self.random.u64(100..700);
         self.at_worker(process, after, WorkerEvent::Work);

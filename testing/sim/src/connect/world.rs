@@ -14,15 +14,15 @@ use super::worker::Machine;
 use super::{Bug, Report};
 use crate::network::{Network, Weather};
 
-/// A broken promise.
+/// The error describes an invariant violation.
 pub(super) type Checked<T = ()> = Result<T, String>;
 
-/// The broker's number in the network; workers count from 0.
+/// The broker's network address. Workers are numbered from 0.
 pub(super) const BROKER: usize = 100;
 
 #[derive(Debug)]
 pub(super) enum Event {
-    /// Something happens in the process with this id, if it still lives.
+    /// An event for a process, ignored if it has exited.
     Worker {
         machine: usize,
         process: u64,
@@ -30,16 +30,16 @@ pub(super) enum Event {
     },
     StartWorker(usize),
     Request(Caller, Request),
-    /// Something happens in the coordinator of this epoch, if it still is the coordinator.
+    /// An event for the coordinator of this epoch, ignored if it has been replaced.
     Coordinator {
         epoch: u64,
         event: CoordinatorEvent,
     },
-    /// The coordinator is lost, and the next one begins to load its groups after so long.
+    /// The coordinator fails, and its successor starts loading groups after this delay.
     Failover {
         after_ms: u64,
     },
-    /// The next fault, of so many that are left.
+    /// The next fault, with the number remaining.
     Fault(u32),
     Heal,
     CheckHealed,
@@ -78,7 +78,7 @@ pub(super) struct World {
     pub(super) configs: ConfigTopic,
     pub(super) checker: Checker,
     pub(super) report: Report,
-    /// When the last fault so far is over.
+    /// End time of the latest fault so far.
     pub(super) faults_end: u64,
     events: BTreeMap<(u64, u64), Event>,
     last_id: u64,
@@ -123,7 +123,7 @@ impl World {
         }
     }
 
-    /// It returns earlier when [`Event::CheckHealed`] finds everything in order.
+    /// Returns early if [`Event::CheckHealed`] finds the cluster healthy.
     pub(super) fn run_until(&mut self, end: u64) -> Checked {
         while let Some(next) = self.events.first_entry().filter(|next| next.key().0 <= end) {
             let ((at, _), event) = next.remove_entry();
@@ -161,7 +161,7 @@ impl World {
         delay.map(|delay| self.after(delay, event)).is_some()
     }
 
-    /// Whether messages go both ways between a machine and the broker.
+    /// Returns whether the machine and the broker can reach each other.
     pub(super) fn is_connected(&self, machine: usize) -> bool {
         !self.network.is_cut(self.now, machine, BROKER)
             && !self.network.is_cut(self.now, BROKER, machine)

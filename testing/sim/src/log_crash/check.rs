@@ -1,4 +1,4 @@
-//! What the log must have.
+//! Checks of the log's contents.
 
 use bytes::{Bytes, BytesMut};
 use protocol::Segment;
@@ -44,7 +44,6 @@ impl Run {
     }
 }
 
-/// Batches from `offset` on.
 pub(super) fn read(log: &Log, offset: i64) -> Result<Bytes, String> {
     let wrong = |error: &dyn std::fmt::Display| format!("read {offset}: {error}");
     let slice = match log.read(offset, log.end(), 2_000, true).map_err(|e| wrong(&e))? {

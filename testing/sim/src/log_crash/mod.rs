@@ -1,19 +1,17 @@
-//! A partition's log through crashes.
+//! Crash simulation of a partition log.
 //!
-//! Random appends, flushes, truncations, deletions, checkpoints, clean stops, kills and power
-//! failures; after each end the log is opened anew and compared with what was written. The rules:
-//! - every record before the end of the last flush is there, byte for byte, and after a kill every
-//!   record that was written;
-//! - what is there beyond it is a prefix of what was appended: one value an offset, no gap, no
+//! Runs random appends, flushes, truncations, deletions, checkpoints, clean shutdowns, kills and
+//! power failures. After each stop, the log is reopened and checked for these invariants:
+//! - every flushed record is intact, as is every written record after a kill;
+//! - any further records are a prefix of those appended, with one value per offset and no gaps or
 //!   garbage;
 //! - the log knows under which leader epoch each record was written;
-//! - it knows of each producer what its batches say: the next one is taken, the last one is known
-//!   again, and so is the running transaction;
-//! - consumers that read committed records see what was committed, and nothing else, up to the
-//!   first transaction that runs;
-//! - the log goes on at its end.
+//! - producer state matches the batches: the next batch is accepted, the last is detected as a
+//!   duplicate, and the open transaction is tracked;
+//! - `read_committed` consumers see exactly the committed records up to the first open transaction;
+//! - appends resume at the log end offset.
 //!
-//! Then another log, which is compacted: [`compacted`].
+//! The run then tests a compacted log: see [`compacted`].
 
 mod check;
 pub mod compacted;
@@ -31,7 +29,7 @@ use storage::{BoundedDisk, Disk, Log, LogConfig, LogDir};
 use crate::{Planted, Violation};
 use sim_disk::{SimDisk, data_dir};
 
-/// What a run did, so that a test can see that it did something.
+/// Statistics of a run, used by tests to assert coverage.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Report {
     /// Power failures and kills survived.
@@ -42,13 +40,13 @@ pub struct Report {
     pub durable_records: u64,
     /// Appended records that were lost because they were never acknowledged.
     pub unacknowledged_lost: u64,
-    /// Times that the log was truncated.
+    /// Log truncations.
     pub truncations: u32,
-    /// Times that its first records were deleted.
+    /// Deletions from the start of the log.
     pub deletions: u32,
-    /// Ends of transactions, and of none.
+    /// Transaction markers, including those without an open transaction.
     pub markers: u32,
-    /// Crashes in the middle of something.
+    /// Crashes during an operation.
     pub interruptions: u32,
     /// Groups of segments that were compacted.
     pub compactions: u32,
@@ -65,7 +63,7 @@ fn config() -> LogConfig {
 /// Runs the scenario for `steps` random steps.
 ///
 /// # Errors
-/// The first broken rule.
+/// Returns the first invariant violation.
 pub fn run(seed: u64, steps: u32, planted: Option<Planted>) -> Result<Report, Violation> {
     storage::planted::trust_tails(planted == Some(Planted::TailsTrusted));
     storage::planted::leave_out(match planted {
@@ -106,11 +104,10 @@ struct Run {
     disk: SimDisk,
     dir: LogDir,
     log: Log,
-    /// What was appended and not truncated, by base offset; what is deleted stays here.
+    /// Appended batches by base offset. Truncation removes entries, but deletion does not.
     batches: BTreeMap<i64, Batch>,
-    /// Where the next batch is appended.
     end: i64,
-    /// Offsets below are in the files: only a power failure takes them.
+    /// Offsets below this are written, and only a power failure can lose them.
     written: i64,
     /// Offsets below are acknowledged.
     acknowledged: i64,
@@ -144,7 +141,7 @@ impl Run {
 }
 
 fn open(disk: &SimDisk) -> Result<(LogDir, Log), String> {
-    // One file: each segment that is looked at closes another.
+    // Allow one open file, so that accessing a segment closes another.
     let shared: Arc<dyn Disk> = Arc::new(BoundedDisk::new(Arc::new(disk.clone()), 1));
     let path = data_dir();
     disk.make_durable(&path).map_err(|error| error.to_string())?;

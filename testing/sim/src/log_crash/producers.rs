@@ -1,4 +1,4 @@
-//! What the log must know of each producer: what its batches say.
+//! Checks the log's producer state against its batches.
 
 use protocol::records::{BatchHeader, TransactionMarker};
 use storage::producers::{ProducerState, SequenceCheck, SequenceError};
@@ -7,17 +7,17 @@ use super::Run;
 use super::steps::PRODUCERS;
 use super::transactions::{TRANSACTIONAL, is_transactional};
 
-/// A producer, as the batches in the log have it.
+/// Expected producer state, derived from the log's batches.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Known {
     pub(super) epoch: i16,
-    /// Its last batch of records; one of an older epoch counts no more.
+    /// The last data batch of the current epoch.
     last: Option<BatchHeader>,
     /// Offset of its last batch or marker.
     last_offset: Option<i64>,
-    /// Of its last marker, and its offset.
+    /// Coordinator epoch and offset of the last marker.
     coordinator: Option<(i32, i64)>,
-    /// The batches of its running transaction.
+    /// The batches of the open transaction.
     pub(super) running: Vec<i64>,
 }
 
@@ -41,7 +41,7 @@ impl Known {
         }
     }
 
-    /// Whether the log knows the same. What is before its start it may know or not.
+    /// Returns whether `state` matches. State from before the log start offset is optional.
     fn agrees_with(&self, state: &ProducerState, start: i64) -> bool {
         let last = self.last.map_or((-1, -1), |last| (last.last_sequence(), last.base_offset));
         let is_last =
@@ -59,9 +59,8 @@ impl Known {
         state.epoch == self.epoch && is_last && is_marker && is_running
     }
 
-    /// Epoch and first sequence number of its next batch. A log that was begun anew may have
-    /// forgotten a producer, and learned of it again from a marker alone: then the producer has to
-    /// begin anew as well.
+    /// Returns the epoch and base sequence of the next batch. A log that was reset may know the
+    /// producer only from a marker, in which case the producer must reset too.
     pub(super) fn next(&self, producer: i64, start: i64) -> (i16, i32) {
         match &self.last {
             Some(last) if last.base_offset < start && is_transactional(producer) => {
@@ -91,7 +90,7 @@ impl Run {
             let state = states.iter().find(|state| state.producer_id == producer);
             let is_right = match state {
                 Some(state) => known.agrees_with(state, start),
-                // It may be forgotten with all that it has written.
+                // A producer may be dropped once all its records are deleted.
                 None => known.last_offset.is_none_or(|offset| offset < start),
             };
             if !is_right {
@@ -104,8 +103,8 @@ impl Run {
         Ok(())
     }
 
-    /// A producer's next batch is taken, and its last one is known again if it is in the log.
-    /// Nobody writes outside of a transaction.
+    /// Checks that the next batch is accepted, the last is detected as a duplicate if still in the
+    /// log, and writes outside a transaction are rejected.
     fn check_next_of(&self, producer: i64, known: &Known) -> Result<(), String> {
         let Some(last) = known.last else { return Ok(()) };
         let (start, producers) = (self.log.start_offset(), self.log.producers());

@@ -1,4 +1,4 @@
-//! What is done to the log.
+//! Random operations on the log.
 
 use protocol::records::{Batch, BatchBuilder, Compression};
 use storage::DiskError;
@@ -8,7 +8,7 @@ use super::transactions::is_transactional;
 use super::{Run, open};
 use crate::Planted;
 
-/// Producers that write, beside those without an id.
+/// Number of producers with an id.
 pub(super) const PRODUCERS: i64 = 3;
 
 impl Run {
@@ -21,7 +21,7 @@ impl Run {
         }
     }
 
-    /// The machine or the process stops in the middle of what it does.
+    /// Crashes the machine or process during an operation.
     fn interrupted(&mut self) -> Result<(), String> {
         let (power, calls) = (self.random.bool(), self.disk.calls() + self.random.u64(1..40));
         if power {
@@ -29,7 +29,7 @@ impl Run {
         } else {
             self.disk.kill_after_calls(calls);
         }
-        // Until then, or until it has ended in another way.
+        // Run until the scheduled crash or an earlier stop.
         while self.disk.stops() {
             match self.any_step() {
                 Err(_) if self.disk.stops() && self.disk.calls() > calls => {
@@ -42,7 +42,7 @@ impl Run {
         Ok(())
     }
 
-    /// One that may be interrupted.
+    /// Runs a random step, which may be interrupted.
     pub(super) fn any_step(&mut self) -> Result<(), String> {
         match self.random.u8(..94) {
             0..60 => self.append(),
@@ -68,7 +68,7 @@ impl Run {
         let header = *batch.header();
         let now_ms = i64::from(self.step);
         let epoch = header.partition_leader_epoch;
-        // Even where it fails all of it may be in the file.
+        // A failed append may still have been fully written.
         self.end = header.next_offset();
         self.batches.insert(header.base_offset, batch.clone());
         let appended = self.log.append(&batch, epoch, None, now_ms);
@@ -83,7 +83,7 @@ impl Run {
         Ok(())
     }
 
-    /// A batch as the log will have it.
+    /// Builds a batch as the log will store it.
     fn batch(&mut self, producer: i64) -> Result<Batch, protocol::records::RecordsError> {
         let codec = [Compression::None, Compression::Lz4][self.random.usize(..2)];
         let mut builder = BatchBuilder::new(codec);
@@ -112,7 +112,7 @@ impl Run {
         self.flushed(&plan, result)
     }
 
-    /// Two threads flush, and come to the disk in any order.
+    /// Simulates two concurrent flushes that reach the disk in either order.
     fn flush_twice(&mut self) -> Result<(), String> {
         let first = self.log.plan_flush();
         self.append()?;
@@ -134,8 +134,8 @@ impl Run {
         Ok(())
     }
 
-    /// What was written since the last sync does not reach the disk: one of two flushes is told so.
-    /// The process ends.
+    /// Loses unsynced writes and reports the error to only one of two flushes. The process then
+    /// exits.
     fn fail_to_sync(&mut self) -> Result<(), String> {
         self.append()?;
         let plans = [self.log.plan_flush(), self.log.plan_flush()];
@@ -155,7 +155,7 @@ impl Run {
         written.map_err(|error| format!("checkpoint failed: {error}"))
     }
 
-    /// DeleteRecords; before long retention removes what is before.
+    /// Simulates DeleteRecords. Retention later removes the data.
     fn delete_records(&mut self) -> Result<(), String> {
         self.start = self.random.i64(self.start..=self.end);
         self.log.advance_start(self.start);
@@ -168,10 +168,10 @@ impl Run {
         Ok(())
     }
 
-    /// A follower that has parted from its leader, perhaps before what was deleted here.
+    /// Truncates like a diverged follower, possibly below the log start offset.
     fn truncate(&mut self) -> Result<(), String> {
         let offset = self.random.i64(self.end / 2..=self.end);
-        // The batch that holds the offset goes, too.
+        // The batch containing the offset is also removed.
         let before = self.batches.range(..offset).next_back();
         let holds = before.filter(|(_, batch)| batch.header().next_offset() > offset);
         let left = holds.map_or(offset, |(base, _)| *base);
@@ -186,7 +186,7 @@ impl Run {
         self.check()
     }
 
-    /// The log ends earlier than before.
+    /// Updates the model after the log end offset has decreased.
     fn lost_tail(&mut self) {
         let end = self.end;
         self.batches.retain(|_, batch| batch.header().next_offset() <= end);
@@ -195,7 +195,7 @@ impl Run {
         self.start = self.start.min(end);
     }
 
-    /// The power fails, or the process is killed and the system keeps what was written.
+    /// Simulates a power failure, or a process kill that preserves written data.
     pub(super) fn crash(&mut self, power: bool) -> Result<(), String> {
         if power {
             self.disk.crash();
@@ -211,12 +211,12 @@ impl Run {
         self.report.unacknowledged_lost += (self.end - survived) as u64;
         self.end = survived;
         self.lost_tail();
-        // What the log calls durable it has made so.
+        // Everything below the recovery point is durable.
         self.acknowledged = self.log.recovery_point().min(survived);
         Ok(())
     }
 
-    /// Stops as a process does that is told to, and starts again.
+    /// Shuts down cleanly and restarts.
     fn stop(&mut self) -> Result<(), String> {
         self.log.close().map_err(|error| format!("close failed: {error}"))?;
         self.acknowledged = self.end;

@@ -1,4 +1,4 @@
-//! Producers with transactions, and what consumers that read committed records make of the log.
+//! Transactional producers and checks of `read_committed` visibility.
 
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
@@ -10,27 +10,26 @@ use storage::producers::{SequenceCheck, Verification};
 use super::Run;
 use super::steps::PRODUCERS;
 
-/// Producers whose every batch is one of a transaction; their ids follow those of the others. The
-/// markers of the second one raise its epoch, as from `transaction.version` 2 on.
+/// Number of transactional producers, whose ids follow the others'. The second one's markers bump
+/// its epoch, as with `transaction.version` 2 and later.
 pub(super) const TRANSACTIONAL: i64 = 2;
 
 pub(super) fn is_transactional(producer: i64) -> bool {
     producer >= PRODUCERS
 }
 
-/// Their `transaction.version`.
 fn version(producer: i64) -> i8 {
     1 + (producer - PRODUCERS) as i8
 }
 
 impl Run {
-    /// -1: a batch without a producer.
+    /// Picks a producer id, or -1 for none.
     pub(super) fn any_producer(&mut self) -> i64 {
         self.random.i64(-1..PRODUCERS + TRANSACTIONAL)
     }
 
-    /// As the produce handler does before the first batch of a transaction; the coordinator always
-    /// agrees.
+    /// Verifies a transaction's first batch, like the produce handler. The coordinator always
+    /// approves.
     fn verify(&mut self, batch: &Batch) -> Option<Verification> {
         let header = batch.header();
         if !header.is_transactional() {
@@ -51,7 +50,7 @@ impl Run {
         }
     }
 
-    /// Ends a transaction, or sends such an end again.
+    /// Ends a transaction or resends a marker.
     pub(super) fn append_marker(&mut self) -> Result<(), String> {
         let producer = self.random.i64(PRODUCERS..PRODUCERS + TRANSACTIONAL);
         let version = version(producer);
@@ -79,7 +78,7 @@ impl Run {
         Batch::parse(&bytes.into())
     }
 
-    /// Wherever a consumer begins and ends: of what it gets it sees that which was committed.
+    /// Checks that a consumer sees exactly the committed records in any range.
     pub(super) fn check_transactions(&self) -> Result<(), String> {
         let (start, end) = (self.log.start_offset(), self.log.end_offset());
         let stable = self.log.producers().first_unstable(end).unwrap_or(end).max(start);
@@ -93,12 +92,12 @@ impl Run {
             .try_for_each(|range| self.check_seen(range, &outcomes))
     }
 
-    /// Consumers are kept back by the first transaction that runs, and by nothing else.
+    /// Checks that only the first open transaction holds back the last stable offset.
     fn check_stable(&self, stable: i64, log: Range<i64>) -> Result<(), String> {
         let ids = PRODUCERS..PRODUCERS + TRANSACTIONAL;
         let running: Vec<_> = ids.map(|id| self.known(id).running).collect();
         let first = running.iter().filter_map(|offsets| offsets.first()).copied().min();
-        // One may be forgotten with all of its records.
+        // A transaction may be dropped once all its records are deleted.
         let there = running.iter().flatten().copied().filter(|offset| *offset >= log.start).min();
         let expected = first.unwrap_or(log.end).max(log.start)..=there.unwrap_or(log.end);
         if expected.contains(&stable) {
@@ -112,8 +111,8 @@ impl Run {
         let mut aborted = aborted.map_err(|error| error.to_string())?.unwrap_or_default();
         aborted.sort_by_key(|transaction| std::cmp::Reverse(transaction.first_offset));
         let mut aborting = HashSet::new();
-        // Whole ones: that which holds the first offset comes, that which holds the last one does
-        // not.
+        // Reads return whole batches, including the one at the start offset but not the one at the
+        // end offset.
         let returned = range.start + 1..=range.end;
         let batches = self.batches.range(..range.end);
         let batches = batches.filter(|(_, of)| returned.contains(&of.header().next_offset()));

@@ -1,5 +1,4 @@
-//! Some notes also create and delete ACLs, so that what holds for every acknowledged note holds for
-//! these.
+//! Some notes also create and delete ACLs, so the checks on acknowledged notes cover ACLs too.
 
 use quorum::controller::{Controller, CreateAcls, DeleteAcls, Entropy};
 use quorum::{Command, MetadataImage, MetadataRecord};
@@ -8,20 +7,19 @@ use security::acl::{Acl, AclFilter, Operation, ResourceType};
 
 use super::client::has_note;
 
-/// One in so many notes changes ACLs.
+/// One in this many notes changes ACLs.
 const EVERY: u64 = 16;
 
-/// The ACL that a note creates for good.
+/// Returns the permanent ACL that a note creates.
 fn kept(number: u64) -> Acl {
     Acl::allow(&Principal::user("sim"), Operation::Read, ResourceType::Topic, &number.to_string())
 }
 
-/// The ACL that a note deletes. The one before it has created it, unless it came later.
+/// Returns the ACL that a note deletes. The previous note created it, unless they were reordered.
 fn deleted(number: u64) -> Acl {
     kept(number).prefixed()
 }
 
-/// The records by which a note changes ACLs.
 pub(super) fn records(
     number: u64,
     controller: &mut Controller,
@@ -38,7 +36,7 @@ pub(super) fn records(
     records
 }
 
-/// Whether an image has the ACLs as a note has left them.
+/// Returns whether an image reflects a note's ACL changes.
 pub(super) fn are_in(image: &MetadataImage, number: u64) -> bool {
     let acls = image.acls().index();
     !number.is_multiple_of(EVERY)

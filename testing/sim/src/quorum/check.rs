@@ -1,4 +1,4 @@
-//! [`Checker`]: what must never happen.
+//! [`Checker`]: checks the safety invariants.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,26 +7,24 @@ use quorum::node::QuorumNode;
 use super::client::has_note;
 use crate::metadata_check::MetadataChecker;
 
-/// What the run has shown so far.
 #[derive(Debug, Default)]
 pub(crate) struct Checker {
-    /// One history for all.
+    /// Checks that all nodes share one history.
     pub(crate) metadata: MetadataChecker,
-    /// Numbers that clients know to be written, with the epoch in which they were told.
+    /// Acknowledged numbers, with the epoch of the acknowledgement.
     pub(crate) acknowledged: BTreeMap<u64, i32>,
-    /// Epochs whose leader has begun to answer.
+    /// Epochs whose leader has started serving requests.
     active: BTreeSet<i32>,
 }
 
 impl Checker {
-    /// A node may answer: when it is the first time in its epoch, it has everything that was
-    /// answered in epochs before. (It may have been replaced already without knowing it: then the
-    /// newer leader's answers are not its concern.)
+    /// Checks that a newly active leader has everything acknowledged in earlier epochs. Later
+    /// epochs are ignored, since it may have been replaced without knowing.
     pub(crate) fn answers(&mut self, node: &QuorumNode) -> Result<(), String> {
         if self.active.insert(node.epoch()) { self.has_all(node, node.epoch()) } else { Ok(()) }
     }
 
-    /// A node has everything that was answered before an epoch.
+    /// Checks that a node has everything acknowledged before `epoch`.
     pub(crate) fn has_all(&self, node: &QuorumNode, epoch: i32) -> Result<(), String> {
         let mut before = self.acknowledged.iter().filter(|(_, of)| **of < epoch);
         match before.find(|(number, _)| !has_note(node.image(), **number)) {
@@ -35,7 +33,7 @@ impl Checker {
         }
     }
 
-    /// A node has everything with a number below `bound` that was answered.
+    /// Checks that a node has every acknowledged number below `bound`.
     pub(crate) fn has_all_before(&self, node: &QuorumNode, bound: u64) -> Result<(), String> {
         match self.acknowledged.range(..bound).find(|of| !has_note(node.image(), *of.0)) {
             None => Ok(()),
@@ -43,7 +41,7 @@ impl Checker {
         }
     }
 
-    /// What a leader has just answered is with every newer leader, too.
+    /// Checks that every newer leader has the writes just acknowledged.
     pub(crate) fn is_with_all<'a>(
         &self,
         mut newer: impl Iterator<Item = &'a QuorumNode>,

@@ -1,4 +1,4 @@
-//! What clients and the administrator ask for.
+//! Client and administrator requests.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use quorum::{Command, Decision, MetadataImage, MetadataRecord};
 
 use super::acl_notes;
 
-/// Writes a number that nobody else writes: once it is answered it must be there for ever.
+/// A write of a unique number, which must never be lost once acknowledged.
 #[derive(Debug)]
 pub(crate) struct Note(pub(crate) u64);
 
@@ -27,12 +27,11 @@ impl Command for Note {
     }
 }
 
-/// A few numbers to a resource: an image copies a resource's configs when it changes them.
+/// Stores few numbers per resource, because an image copies a resource's configs on change.
 fn notes(number: u64) -> ConfigResource {
     ConfigResource::Group(format!("notes-{:04}", number / 32))
 }
 
-/// Whether a number is in an image.
 pub(crate) fn has_note(image: &MetadataImage, number: u64) -> bool {
     image.configs(&notes(number)).is_some_and(|notes| notes.contains_key(&format!("{number:06}")))
         && acl_notes::are_in(image, number)
@@ -41,7 +40,7 @@ pub(crate) fn has_note(image: &MetadataImage, number: u64) -> bool {
 type NoteAnswer = (u64, Result<u64, ProposeError>);
 type ChangeAnswer = (VoterChange, Result<(), ChangeVotersError>);
 
-/// What was answered and not yet looked at.
+/// Responses not yet checked.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Answers {
     pub(super) notes: Arc<Mutex<Vec<NoteAnswer>>>,

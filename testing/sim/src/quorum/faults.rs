@@ -1,16 +1,15 @@
-//! What goes wrong, and the administrator who repairs it.
+//! Fault injection and administrator repairs.
 
 use quorum::node::{Input, VoterChange};
 use quorum::raft::Voter;
 
 use super::world::{Event, World};
 
-/// Something that goes wrong.
 #[derive(Debug)]
 pub(super) struct Fault;
 
 impl Fault {
-    /// One fault, and the time of the next.
+    /// Injects a fault and schedules the next.
     pub(super) fn happen(world: &mut World) -> Result<(), String> {
         if world.healed {
             return Ok(());
@@ -20,7 +19,7 @@ impl Fault {
         let all = world.machines.len();
         let anybody = world.random.usize(..all);
         let leader = world.leaders().first().copied();
-        // Leaders are where it hurts.
+        // Prefer leaders, where faults have the most impact.
         let victim = leader.filter(|_| world.random.bool()).unwrap_or(anybody);
         let up = world.machines[victim].node.is_some();
         let until = world.now() + world.random.u64(50..2500);
@@ -58,8 +57,8 @@ impl Fault {
         Ok(())
     }
 
-    /// A new leader is cut off: before its first frame arrives anywhere, while it hands on what it
-    /// had from before, or when it has much that others do not have.
+    /// Partitions a new leader before its first frame is replicated, while it replicates older
+    /// frames, or when it is far ahead of the others.
     pub(super) fn ambush(world: &mut World, leader: usize) {
         let delay = match world.random.u8(..4) {
             0 => world.random.u64(0..15),
@@ -78,7 +77,7 @@ impl Fault {
         }
     }
 
-    /// A group of machines with the victim in it is on its own.
+    /// Isolates a group of machines that includes the victim.
     fn split(world: &mut World, victim: usize, until: u64) {
         let all = world.machines.len();
         let size = world.random.usize(0..=all / 2);
@@ -88,7 +87,7 @@ impl Fault {
         world.network.split(&group, all, until);
     }
 
-    /// Single links break, one way.
+    /// Cuts individual links in one direction.
     fn cut_some(world: &mut World, victim: usize, until: u64) {
         let all = world.machines.len();
         let deaf = world.random.bool();
@@ -101,8 +100,8 @@ impl Fault {
         world.say(|| format!("{victim} is {} until {until}", if deaf { "deaf" } else { "mute" }));
     }
 
-    /// A voter comes back with an empty disk. One at a time, until the administrator has put it in
-    /// again: more than that no quorum survives.
+    /// Restarts a voter with an empty disk. No other disk is lost until it has been re-added, since
+    /// the quorum could not survive that.
     fn lose_disk(world: &mut World) -> Result<(), String> {
         if !world.plan.directories_known || !Admin::is_idle(world) {
             return Ok(());
@@ -118,16 +117,16 @@ impl Fault {
         Ok(())
     }
 
-    /// Everything is healed but one voter, which never comes back. Then the administrator may ask
-    /// for what would leave the quorum without a majority: to remove one that lives, or to add a
-    /// node that never votes.
+    /// Heals everything except one permanently lost voter. The administrator may then request a
+    /// change that would lose the majority: removing a live voter, or adding a node that never
+    /// votes.
     pub(super) fn lose_voter(world: &mut World) -> Result<(), String> {
         if !world.plan.loses_voter || !Admin::is_idle(world) {
             return Ok(());
         }
         let gone = world.random.usize(..world.plan.voters);
-        // Who is so far behind that it knows no other voter would need bootstrap servers, which
-        // brokers ask and these nodes have not.
+        // A node too far behind to know any other voter needs bootstrap servers, which brokers have
+        // but these nodes lack.
         let nodes = world.machines.iter().filter_map(|machine| machine.node.as_ref());
         let mut others =
             nodes.map(|node| node.voters().iter().any(|voter| voter.id != gone as i32));
@@ -149,8 +148,8 @@ impl Fault {
         world.hand_in(leader, vec![input])
     }
 
-    /// An administrator in a hurry: removes several voters at once. The quorum must not take the
-    /// second before the first is committed.
+    /// Removes several voters concurrently. The quorum must not accept the second change before the
+    /// first is committed.
     fn burst(world: &mut World, victim: usize, until: u64) -> Result<(), String> {
         if !Admin::is_idle(world) || !world.leaders().contains(&victim) {
             return Ok(());
@@ -172,20 +171,18 @@ impl Fault {
     }
 }
 
-/// Who changes the voters.
+/// The administrator that changes the voter set.
 #[derive(Debug)]
 pub(super) struct Admin;
 
 impl Admin {
-    /// The replicas that should vote.
     fn wanted(world: &World) -> Vec<Voter> {
         let voters = world.machines.iter().take(world.plan.voters);
         let voters = voters.filter(|machine| world.gone != Some(machine.id));
         voters.map(|machine| machine.replica()).collect()
     }
 
-    /// Whether all machines that should vote do, and that is committed, as far as every leader
-    /// knows.
+    /// Returns whether every leader has the desired voter set committed.
     pub(super) fn is_idle(world: &World) -> bool {
         let whole = |machine: usize| {
             let node = world.machines[machine].node.as_ref();
@@ -200,7 +197,7 @@ impl Admin {
         !leaders.is_empty() && leaders.into_iter().all(whole)
     }
 
-    /// Brings the voters one step nearer to what they should be.
+    /// Moves the voter set one step toward the desired set.
     pub(super) fn act(world: &mut World) -> Result<(), String> {
         let delay = world.random.u64(50..250);
         world.at(delay, Event::Admin);

@@ -15,7 +15,7 @@ use crate::clock::MachineClock;
 use crate::seams::AnyConfig;
 use sim_disk::{SimDisk, data_dir};
 
-/// Short, so that much happens in a short run.
+/// Short timeouts, so that short runs have many events.
 pub(crate) const TIMING: Timing = Timing {
     election_timeout_ms: 300,
     election_backoff_max_ms: 300,
@@ -25,7 +25,6 @@ pub(crate) const TIMING: Timing = Timing {
     fetch_max_wait_ms: 150,
 };
 
-/// A node with its disk and its clock.
 #[derive(Debug)]
 pub(super) struct Machine {
     pub(super) id: usize,
@@ -33,18 +32,18 @@ pub(super) struct Machine {
     pub(super) disk: SimDisk,
     /// `None` while it is down.
     pub(super) node: Option<QuorumNode>,
-    /// Raised by every start: ticks of an earlier life are of no use.
+    /// Incremented on each start, to invalidate the previous process's ticks.
     pub(super) life: u64,
-    /// Raised by every new deadline.
+    /// Incremented for each new deadline.
     pub(super) alarm: u64,
     pub(super) paused_until: u64,
-    /// The offset of the image that this life published last.
+    /// Offset of the last image published by this process.
     pub(super) published: u64,
-    /// Where it listens: a machine's number at the beginning.
+    /// The listen address, initially the machine's index.
     pub(super) address: u16,
     pub(super) search: Search,
     time: MachineClock,
-    /// Whether it may begin a cluster: with its first disk alone.
+    /// Whether it may bootstrap a cluster, which requires its original disk.
     founding: Founding,
     seed: u64,
 }
@@ -71,7 +70,6 @@ impl Machine {
         machine
     }
 
-    /// An empty disk in place of the old one.
     pub(super) fn new_disk(&mut self, random: &mut fastrand::Rng) {
         self.disk = SimDisk::new(random.u64(..));
         self.directory_id = Uuid::from_random(random.u128(..));
@@ -82,12 +80,10 @@ impl Machine {
         Voter { id: self.id as i32, directory_id: self.directory_id }
     }
 
-    /// The machine's own time.
     pub(super) fn clock(&self, now: u64) -> u64 {
         self.time.at(now)
     }
 
-    /// The clock is set.
     pub(super) fn jump(&mut self, ms: i64) {
         self.time.jump(ms);
     }

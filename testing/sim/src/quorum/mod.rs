@@ -1,20 +1,18 @@
-//! A whole metadata quorum from a seed: machines with disks and clocks of their own, a network that
-//! does what networks do, faults, clients, an administrator who changes the voters, and checks of
-//! everything that was promised.
+//! Seeded simulation of a metadata quorum: machines with separate disks and clocks, an unreliable
+//! network, faults, clients, voter changes and invariant checks.
 //!
-//! | module | what |
+//! | module | purpose |
 //! |---|---|
-//! | [`world`] | [`World`]: time, events, what happens next |
-//! | [`machine`] | [`Machine`]: a [`quorum::node::QuorumNode`] with its disk and clock; dies and comes back |
-//! | [`faults`] | what goes wrong when |
-//! | [`moves`] | machines that come back at other addresses, and how they are found |
+//! | [`world`] | [`World`]: time and the event queue |
+//! | [`machine`] | [`Machine`]: a [`quorum::node::QuorumNode`] with its disk and clock; crashes and restarts |
+//! | [`faults`] | fault scheduling |
+//! | [`moves`] | address changes and peer discovery |
 //! | [`client`] | proposals, changes of the voters |
 //! | [`rows`] | ACLs, SCRAM credentials, delegation tokens and quotas that clients put and remove |
-//! | [`row_check`] | every node has these rows as they were acknowledged |
-//! | [`check`] | [`Checker`]: what must never happen |
+//! | [`row_check`] | checks each node's rows against acknowledged changes |
+//! | [`check`] | [`Checker`]: safety invariants |
 //!
-//! A run has a time of faults, then everything is healed, and the quorum must get on within a
-//! bound.
+//! A run injects faults and then heals them. The quorum must then make progress within a deadline.
 
 mod acl_notes;
 pub(crate) mod check;
@@ -32,44 +30,44 @@ pub use quorum::raft::Planted as Bug;
 use crate::Violation;
 use world::World;
 
-/// How long faults go on, in milliseconds of the simulation's time.
+/// Duration of the fault phase, in simulated milliseconds.
 pub const FAULTS_MS: u64 = 12_000;
-/// How long the quorum has to get on after that.
+/// Time allowed for the quorum to recover after the fault phase.
 pub const HEAL_MS: u64 = 15_000;
 
-/// A mistake on purpose.
+/// An injected bug.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum AnyBug {
-    /// In the replication of the log.
+    /// A bug in log replication.
     Raft(Bug),
-    /// In how a node keeps the rows of tables.
+    /// A bug in the storage of table rows.
     Tables(TableBug),
 }
 
-/// What a run did.
+/// Statistics of a run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Report {
-    /// Proposals that were answered.
+    /// Acknowledged proposals.
     pub acknowledged: u32,
-    /// Leaders that there were.
+    /// Leaders elected.
     pub leaders: u32,
-    /// Times that a machine died.
+    /// Machine crashes.
     pub deaths: u32,
     /// Disks that were lost.
     pub lost_disks: u32,
     /// Changes of the voters.
     pub voter_changes: u32,
-    /// Snapshots that were taken from a leader.
+    /// Snapshots fetched from a leader.
     pub snapshots: u32,
     /// Messages that arrived.
     pub messages: u32,
-    /// How long the run was by its own time.
+    /// Simulated duration of the run.
     pub simulated_ms: u64,
 }
 
 impl Report {
-    /// Adds another run's.
+    /// Adds another run's statistics.
     pub fn add(&mut self, other: &Report) {
         self.acknowledged += other.acknowledged;
         self.leaders += other.leaders;
@@ -86,7 +84,7 @@ impl Report {
 /// written to standard error.
 ///
 /// # Errors
-/// The first broken promise; its step is the simulation's time in milliseconds.
+/// Returns the first invariant violation. Its step is the simulated time in milliseconds.
 pub fn run(seed: u64, bug: Option<Bug>, trace: bool) -> Result<Report, Violation> {
     run_with(seed, bug.map(AnyBug::Raft), trace)
 }

@@ -1,5 +1,5 @@
-//! Machines that come back at other addresses, and how nodes find each other then: by [`Places`],
-//! as in a broker, but without its connections.
+//! Machines that restart at new addresses. Nodes discover each other through [`Places`], as in a
+//! broker but without connections.
 
 use std::collections::BTreeMap;
 
@@ -10,28 +10,26 @@ use quorum::raft::{Call, NoAnswer, Request, Response};
 use super::machine::{Machine, TIMING};
 use super::world::{Event, World};
 
-/// Machines that have all moved have a leader after so many election timeouts in which nothing goes
-/// wrong.
+/// Fault-free election timeouts allowed for electing a leader after all machines have moved.
 const ELECTION_TIMEOUTS: u64 = 15;
 
-/// What a process knows of where the others are.
+/// A process's peer discovery state.
 #[derive(Debug, Default)]
 pub(super) struct Search {
     places: Places,
-    /// Attempts in a row that have not found a node, for votes and for fetches.
+    /// Consecutive failures to reach a node, counted separately for votes and fetches.
     attempts: BTreeMap<(i32, bool), u32>,
-    /// Whom a request has asked, where, and whether it fetches.
+    /// Each request's target node, address, and whether it is a fetch.
     asked: BTreeMap<u64, (i32, Address, bool)>,
 }
 
 impl World {
-    /// Where a machine is.
     pub(super) fn address(&self, machine: usize) -> Address {
         address(self.machines[machine].address)
     }
 
-    /// A machine that starts alone has another address, which may have been another one's. Its
-    /// configuration says where the others are now, its metadata where they were at the beginning.
+    /// Gives an individually restarted machine a new address, possibly a reused one. Its
+    /// configuration has the peers' current addresses, and its metadata their original ones.
     pub(super) fn move_in(&mut self, machine: usize) {
         if !self.plan.moves {
             return;
@@ -54,8 +52,7 @@ impl World {
         self.machines[machine].address = free[self.random.usize(..free.len())];
     }
 
-    /// Who gets a request to a node: the machine that listens where the node is looked for, if
-    /// there is one.
+    /// Returns the machine listening at a node's presumed address, if any.
     pub(super) fn reach(
         &mut self,
         machine: usize,
@@ -86,7 +83,7 @@ impl World {
         None
     }
 
-    /// A request says where its sender is.
+    /// Learns the sender's address from a request.
     pub(super) fn hears_from(&mut self, machine: usize, request: &Request, sender: &Address) {
         let Machine { node, search, .. } = &mut self.machines[machine];
         let from = request.from.id;
@@ -97,7 +94,7 @@ impl World {
         }
     }
 
-    /// Where a machine looks first for the leader that it names.
+    /// Returns the machine's preferred address for the leader named in its response.
     pub(super) fn leader_place(&self, machine: usize, response: &Response) -> Option<Address> {
         let leader = response.leader?;
         if leader as usize == machine {
@@ -106,7 +103,7 @@ impl World {
         self.machines[machine].search.places.all(leader).into_iter().next()
     }
 
-    /// What a node is told of an answer: nothing, if another one has given it.
+    /// Converts a response to node input, discarding it if it came from the wrong node.
     pub(super) fn answered(
         &mut self,
         machine: usize,
@@ -123,7 +120,7 @@ impl World {
             places.suggest(of, place);
         }
         let Some((to, place, fetches)) = asked.remove(&id) else {
-            // A second answer, or one to an earlier process.
+            // A duplicate response, or one for an earlier process.
             return Input::Tick;
         };
         if to != from {
@@ -135,7 +132,7 @@ impl World {
         Input::Response { from, id, response }
     }
 
-    /// An outage: all machines come back at other addresses, which their configurations have.
+    /// Restarts all machines at new addresses, with updated configurations.
     pub(super) fn move_all(&mut self) -> Result<(), String> {
         for machine in 0..self.machines.len() {
             self.die(machine, true)?;

@@ -1,7 +1,7 @@
 //! [`RowChecker`]: changes rows, and knows which values each may have at each offset.
 //!
-//! It goes by what was asked and answered, not by the records in the log: so it also finds a
-//! mistake that all nodes make alike.
+//! Checks rows against requests and responses instead of the log, to also detect bugs common to all
+//! nodes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use quorum::{Command, Decision, MetadataImage};
 
 use super::rows::Row;
 
-/// One in so many proposals comes with the change of a row.
+/// One in this many proposals is accompanied by a row change.
 const EVERY: u8 = 3;
 
 /// The offset at which a change ends, and the change's number.
@@ -27,7 +27,6 @@ struct Decided {
     is_acknowledged: bool,
 }
 
-/// A row and all its changes.
 #[derive(Debug)]
 struct History {
     row: Row,
@@ -35,8 +34,8 @@ struct History {
 }
 
 impl History {
-    /// The row has the value of the last acknowledged change before the image's offset, or that of
-    /// a later one without an answer.
+    /// Checks that the row reflects the last acknowledged change before the image's offset, or a
+    /// later unacknowledged one.
     fn check(&self, image: &MetadataImage) -> Result<(), String> {
         let (found, offset, row) = (self.row.value_in(image), image.offset(), &self.row);
         let changes = self.changes.lock();
@@ -75,7 +74,7 @@ impl Command for Change {
     }
 }
 
-/// The client that puts and removes rows, with what it was answered.
+/// A client that puts and removes rows and records the responses.
 #[derive(Debug)]
 pub(super) struct RowChecker {
     histories: Vec<Arc<History>>,
@@ -90,7 +89,7 @@ impl RowChecker {
         Self { histories, random: fastrand::Rng::with_seed(!seed), last_number: 0 }
     }
 
-    /// Now and then, a proposal that puts or removes a row.
+    /// Occasionally returns a proposal that puts or removes a row.
     pub(super) fn next_change(&mut self) -> Option<Input> {
         if self.random.u8(..EVERY) > 0 {
             return None;
@@ -106,7 +105,7 @@ impl RowChecker {
         })))
     }
 
-    /// A committed image has every row as it was acknowledged up to its offset.
+    /// Checks that a committed image reflects all changes acknowledged up to its offset.
     pub(super) fn check(&self, image: &MetadataImage) -> Result<(), String> {
         self.histories.iter().try_for_each(|history| history.check(image))
     }

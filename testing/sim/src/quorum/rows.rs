@@ -38,8 +38,8 @@ impl Row {
         USERS.into_iter().flat_map(of).collect()
     }
 
-    /// The value that the change with this number puts: an ACL has none of its own; a credential
-    /// has its iterations, a token its expiry, a quota its rate.
+    /// Returns the value written by change `number`: a credential's iterations, a token's expiry or
+    /// a quota's rate. ACLs have no value.
     pub(super) fn value_for(&self, number: u32) -> u32 {
         match self {
             Row::Acl(_) => 1,
@@ -47,7 +47,6 @@ impl Row {
         }
     }
 
-    /// Its value in an image.
     pub(super) fn value_in(&self, image: &MetadataImage) -> Option<u32> {
         match self {
             Row::Acl(acl) => image.acls().index().contains(acl).then_some(1),
@@ -96,7 +95,7 @@ fn token_of<'a>(
     image.tokens().iter().find(|(_, token)| token.owner == *owner)
 }
 
-/// Creates the owner's token, renews it, or ends it.
+/// Creates, renews or expires the owner's token.
 fn change_token(
     owner: &Principal,
     expires_ms: Option<u32>,

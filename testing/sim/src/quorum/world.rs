@@ -1,4 +1,4 @@
-//! [`World`]: time, events, what happens next.
+//! [`World`]: the simulated clock and event queue.
 
 use std::collections::BTreeMap;
 
@@ -16,22 +16,20 @@ use super::{AnyBug, FAULTS_MS, HEAL_MS, Report};
 use crate::network::{Network, Weather};
 use crate::seams::Seeded;
 
-/// How the cluster is made.
 #[derive(Debug, Clone)]
 pub(super) struct Plan {
     pub(super) voters: usize,
-    /// What all nodes are started with for ever: those that shall vote, or one that founds the
-    /// cluster alone.
+    /// The static configuration of all nodes: the desired voters, or a single bootstrap voter.
     pub(super) initial_voters: Vec<Voter>,
     pub(super) compact_from_bytes: u64,
     pub(super) max_fetch_bytes: usize,
     /// Whether the voters' directory ids are known from the start: only then may disks be lost.
     pub(super) directories_known: bool,
-    /// Whether new leaders are cut off at once, again and again.
+    /// Whether each new leader is immediately partitioned.
     pub(super) ambush: bool,
     /// Whether one voter never comes back after everything else is healed.
     pub(super) loses_voter: bool,
-    /// Whether machines come back at other addresses.
+    /// Whether machines restart at new addresses.
     pub(super) moves: bool,
     /// The longest pause between two faults, in milliseconds.
     pub(super) fault_every_ms: u64,
@@ -52,7 +50,6 @@ pub(super) enum Event {
     LeaderDue,
 }
 
-/// Everything that there is.
 #[derive(Debug)]
 pub(super) struct World {
     now: u64,
@@ -71,7 +68,7 @@ pub(super) struct World {
     trace: bool,
     next_note: u64,
     pub(super) healed: bool,
-    /// A machine that never comes back.
+    /// A permanently lost machine.
     pub(super) gone: Option<usize>,
     /// The first number that was proposed after everything was healed.
     after_healing: u64,
@@ -130,15 +127,15 @@ impl World {
         self.now
     }
 
-    /// What a person needs to follow a run.
+    /// Writes a trace message.
     pub(super) fn say(&self, what: impl FnOnce() -> String) {
         if self.trace {
             eprintln!("{:>6} {}", self.now, what());
         }
     }
 
-    /// What a machine has sent does not arrive any more. Who changes the voters in the moment in
-    /// which one dies may be misled by what it sent last: the quorum waits then until it returns.
+    /// Drops a machine's in-flight requests. A crashed node's last requests could mislead a
+    /// concurrent voter change and stall the quorum until the node returns.
     pub(super) fn lose_requests_of(&mut self, machine: usize) {
         let sent = |event: &Event| matches!(event, Event::Request { from, .. } if *from == machine);
         self.events.retain(|_, event| !sent(event));
@@ -215,14 +212,14 @@ impl World {
         self.machines[machine].paused_until > self.now
     }
 
-    /// A paused machine finds what came meanwhile when it goes on.
+    /// Defers an event until the paused machine resumes.
     fn postpone(&mut self, machine: usize, event: Event) -> Result<(), String> {
         let delay = self.machines[machine].paused_until - self.now;
         self.at(delay, event);
         Ok(())
     }
 
-    /// Gives a node its inputs, and does what it wants.
+    /// Passes inputs to a node and executes its actions.
     pub(super) fn hand_in(&mut self, machine: usize, inputs: Vec<Input>) -> Result<(), String> {
         let of = &mut self.machines[machine];
         if of.node.is_none() {
@@ -343,7 +340,7 @@ impl World {
         self.hand_in(machine, vec![Input::Tick])
     }
 
-    /// A machine goes down: the process alone, or with the power; it comes back later.
+    /// Kills the process or cuts the power, and schedules a restart.
     pub(super) fn die(&mut self, machine: usize, power: bool) -> Result<(), String> {
         self.say(|| format!("{machine} dies{}", if power { " of a power failure" } else { "" }));
         let of = &mut self.machines[machine];
@@ -360,7 +357,7 @@ impl World {
         Ok(())
     }
 
-    /// The nodes that believe to lead.
+    /// Returns the nodes that consider themselves leader.
     pub(super) fn leaders(&self) -> Vec<usize> {
         let leads = |machine: &&Machine| machine.node.as_ref().is_some_and(|node| node.is_active());
         self.machines.iter().filter(leads).map(|machine| machine.id).collect()
@@ -379,7 +376,7 @@ impl World {
             self.answers.note(self.next_note)
         });
         let mut inputs: Vec<Input> = inputs.collect();
-        // The search for a bug of Raft takes hundreds of seeds, and is quicker without rows.
+        // Finding a Raft bug takes hundreds of seeds and is faster without rows.
         if !matches!(self.bug, Some(AnyBug::Raft(_))) {
             inputs.extend(self.rows.next_change());
         }
@@ -389,7 +386,7 @@ impl World {
         Ok(())
     }
 
-    /// What a node has just answered, in an epoch.
+    /// Collects the responses that a node has just sent in `epoch`.
     fn take_answers(&mut self, epoch: i32) -> Result<(), String> {
         let notes = std::mem::take(&mut *self.answers.notes.lock());
         for (number, answer) in notes {
@@ -422,8 +419,8 @@ impl World {
         Fault::lose_voter(self)
     }
 
-    /// Whether the healed cluster has got on: it answers, the voters are whole, and all nodes have
-    /// the same.
+    /// Returns whether the cluster has recovered: it serves requests, has all voters, and all nodes
+    /// agree.
     fn is_done(&self) -> bool {
         let nodes = || self.machines.iter().filter_map(|machine| machine.node.as_ref());
         self.healed

@@ -20,15 +20,13 @@ pub(super) type Counts = BTreeMap<String, i64>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum App {
-    /// Copies a topic. Where no task has state, only the group keeps two workers apart.
+    /// Copies a topic. Without state, only the group fences workers.
     Notes,
-    /// A join with a table, whose results depend on the order of its two inputs, and a windowed
-    /// count that drops what is late.
+    /// An order-dependent table join, and a windowed count that drops late records.
     Clicks,
-    /// A stream that is joined with itself: each origin reaches a task through two repartition
-    /// topics.
+    /// A stream self-join: each origin reaches a task through two repartition topics.
     Payments,
-    /// A count and a windowed count in one task, and behind them a count of the counts.
+    /// A count and a windowed count in one task, followed by a count of the counts.
     Words,
 }
 
@@ -99,7 +97,7 @@ impl App {
         }
     }
 
-    /// A topic and each of its results once, if they do not depend on the order of the input.
+    /// Returns a topic and its distinct expected results, if they are independent of input order.
     pub(super) fn results(
         self,
         read: impl Fn(&str) -> Vec<Input>,

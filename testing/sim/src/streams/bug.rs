@@ -5,30 +5,30 @@ use streams::Guarantee::{self, AtLeastOnce, ExactlyOnceV2};
 use super::apps::App;
 use super::{Moment, Stage};
 
-/// A known way to be wrong, which the checks have to find.
+/// An injected bug that the checks must detect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bug {
     /// Results are written outside of the transaction.
     ResultsOutside,
-    /// A restoration takes the records of aborted transactions.
+    /// Restoration applies records of aborted transactions.
     RestoresAborted,
     /// The local stores are written before the transaction has ended.
     StoresBeforeOutcome,
-    /// A transaction's offsets do not say which member they are from.
+    /// Transactional offset commits omit the member's identity.
     NoFencing,
-    /// A task begins at the group's offsets while an open transaction has others.
+    /// A task starts from the group's offsets while an open transaction has pending ones.
     UnstableOffsets,
     /// A commit does not wait for the results.
     ResultsUnflushed,
-    /// Readers of a repartition topic do not look at origins.
+    /// Readers of a repartition topic ignore origins.
     OriginsIgnored,
-    /// Compaction takes the records of a commit that is unfinished, or of a worker that was
-    /// replaced, before the next owner has repaired them.
+    /// Records of an unfinished commit or a replaced worker are compacted before the next owner
+    /// repairs them.
     CompactsUnfinished,
 }
 
 impl Bug {
-    /// All of them.
+    /// All injectable bugs.
     pub const ALL: [Bug; 8] = [
         Bug::ResultsOutside,
         Bug::RestoresAborted,
@@ -40,8 +40,8 @@ impl Bug {
         Bug::CompactsUnfinished,
     ];
 
-    /// Where a fault must meet a worker for the bug to show, if it is only one point. Faults are
-    /// drawn there more often.
+    /// Returns the fault point that exposes the bug, if there is only one. Faults are biased toward
+    /// it.
     pub(super) fn point(self) -> Option<(Stage, Moment)> {
         match self {
             Bug::StoresBeforeOutcome => Some((Stage::CommitTransaction, Moment::Before)),
@@ -50,7 +50,7 @@ impl Bug {
         }
     }
 
-    /// Where it does harm.
+    /// Returns the app and guarantee that the bug affects.
     pub(super) fn setting(self) -> (App, Guarantee) {
         match self {
             Bug::ResultsOutside | Bug::NoFencing | Bug::UnstableOffsets => {

@@ -1,6 +1,6 @@
-//! What must hold when all input is committed. Each task is restored from its changelogs alone, and
-//! compared with one that takes the same input in the same order without faults. The app's results
-//! are compared with those of plain loops.
+//! Final checks, run once all input is committed. Each task is restored from its changelogs and
+//! compared with a fault-free task given the same input in the same order. Results are compared
+//! with a simple reference implementation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,10 +14,10 @@ use super::setup::Shared;
 use super::worker::{Ended, Worker};
 use crate::cluster::{APP_PARTITIONS, partition_of};
 
-/// A result's last header names the task that has made it.
+/// A result's last header, which names the task that produced it.
 pub(super) const TASK_HEADER: &str = "sim.task";
 
-/// What is committed in each partition.
+/// Committed records by partition.
 type Logs = BTreeMap<TopicPartition, Vec<Input>>;
 
 fn require(holds: bool, task: &Task, what: &str) -> Result<(), Ended> {
@@ -73,7 +73,7 @@ impl Shared {
         }
     }
 
-    /// The task's input in the order in which its state has taken it.
+    /// Returns the task's input in the order it was applied to the state.
     fn order<'a>(&self, task: &mut Task, logs: &'a Logs) -> Result<Vec<&'a Input>, Ended> {
         let inputs = self.setup.inputs(task.id());
         let all = inputs.iter().flat_map(|id| &logs[id]);
@@ -144,7 +144,7 @@ fn count(row: &Row) -> Option<(String, i64)> {
     }
 }
 
-/// When closed windows are removed depends on when a task has begun.
+/// Excludes closed windows, whose removal time depends on when the task started.
 fn open_rows(task: &mut Task, now_ms: Option<i64>) -> Result<Vec<Vec<Row>>, Ended> {
     let mut stores = rows(task).map_err(|error| Ended::Broken(error.to_string()))?;
     for rows in &mut stores {
@@ -153,7 +153,7 @@ fn open_rows(task: &mut Task, now_ms: Option<i64>) -> Result<Vec<Vec<Row>>, Ende
     Ok(stores)
 }
 
-/// How many records have the origin of an earlier one in their topic.
+/// Counts records with the same origin as an earlier record in their topic.
 fn repeated(records: &[&Input]) -> u64 {
     let origins = records.iter().filter_map(|record| {
         let (_, origin) = record.headers.iter().find(|(name, _)| *name == ORIGIN_HEADER)?;

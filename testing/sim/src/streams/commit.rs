@@ -1,4 +1,4 @@
-//! How a worker carries out the steps of a commit.
+//! Execution of a worker's commit steps.
 
 use streams::Task;
 use streams::simulation::{Committer, Step};
@@ -10,7 +10,6 @@ use super::{Bug, Stage};
 use crate::cluster::{Membership, partition_of};
 
 impl Session<'_> {
-    /// Up to where each input is processed.
     fn offsets(&self) -> Offsets {
         let queued = |id| self.queues.values().find_map(|queues| queues.first_offset(id));
         self.fetched.iter().map(|(id, next)| (id.clone(), queued(id).unwrap_or(*next))).collect()

@@ -1,4 +1,4 @@
-//! What happens to workers: they are killed or frozen, lose their volumes, and are replaced.
+//! Worker faults: kills, freezes, lost volumes and replacement.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -11,19 +11,19 @@ use super::world::World;
 use super::{Bug, Moment, Stage};
 
 const MAX_WORKERS: usize = 3;
-/// Shorter than some freezes, and longer than all.
+/// One timeout is shorter than some freezes, and the other is longer than all.
 const TRANSACTION_TIMEOUTS_MS: [i32; 2] = [2_000, 4_000];
 const MAX_FREEZE_MS: u64 = 3_000;
-/// From the beginning of a stage to a fault within it.
+/// Maximum delay from the start of a stage to a fault within it.
 const MAX_DELAY_MS: u64 = 60;
-/// Brokers compact at least so often.
+/// Maximum interval between compactions.
 const COMPACTION_MS: u64 = 2_000;
 
 pub(super) struct Process {
     pub(super) worker: Rc<Worker>,
     pub(super) life: LocalBoxFuture<'static, String>,
     pub(super) frozen_until: u64,
-    /// When a fault meets it, unless it has finished this stage by then.
+    /// Time of the scheduled fault, which is skipped if the stage finishes first.
     due: Option<(u64, Stage)>,
 }
 
@@ -35,7 +35,7 @@ impl World {
         Worker { shared, volume, is_old, transaction_timeout_ms, point: Cell::new(None) }
     }
 
-    /// Mostly on the volume of the worker that was killed last.
+    /// Starts a worker, usually on the volume of the last killed worker.
     pub(super) fn start_worker(&mut self, transaction_timeout_ms: i32) {
         let (count, now) = (self.volumes.len() as u64, self.shared.brokers.now());
         let at =
@@ -50,7 +50,7 @@ impl World {
         self.processes.push(Process { worker, life, frozen_until: 0, due: None });
     }
 
-    /// Called after each time that the workers have run.
+    /// Injects faults after each round of the workers.
     pub(super) fn hurt_workers(&mut self) {
         let now = self.shared.brokers.now();
         for index in (0..self.processes.len()).rev() {
@@ -66,8 +66,7 @@ impl World {
         }
     }
 
-    /// Stages that are seldom reached are met more often, and so are points that no fault has met
-    /// in this run.
+    /// Favours rare stages and points that have had no fault in this run.
     fn fault_at(&mut self, index: usize, now: u64) -> Option<(Stage, Moment)> {
         let (process, shared) = (&mut self.processes[index], &self.shared);
         let Some((stage, moment)) = process.worker.point.take() else {
@@ -91,10 +90,11 @@ impl World {
         is_drawn(moment).then_some((stage, moment))
     }
 
-    /// From a kill to the start of the next worker.
+    /// Returns the delay between a kill and the next worker's start.
     fn pause_ms(&self) -> u64 {
         match &self.shared.setup {
-            // What a worker of release 0.1 finds at the end of a changelog must be the end.
+            // A release 0.1 worker requires that no writes arrive after it has read a changelog's
+            // end.
             setup if setup.is_mixed => 200,
             setup if setup.has(Bug::CompactsUnfinished) => COMPACTION_MS,
             setup if setup.has_transactions() && self.shared.one_in(6) => COMPACTION_MS,
@@ -124,7 +124,7 @@ impl World {
             volume.stores = MemoryStores::new();
             report.lost_volumes += 1;
         }
-        // With its name, it also loses the means to end its session and its transaction.
+        // Without its name, the worker cannot end its previous session and transaction.
         if loss > 0 {
             self.volumes.push(volume);
         }

@@ -4,8 +4,8 @@ use protocol::Str;
 use streams::simulation::replace_mark;
 use streams::{Input, Task};
 
-/// Topic and offset of every record that any worker has processed, with the one that its task had
-/// processed before. A task's mark, which is committed with its state, is its last one.
+/// Topic and offset of every processed record, linked to its task's previous record. A task's mark,
+/// committed with its state, refers to its last entry.
 #[derive(Default)]
 pub(super) struct History(Vec<(Option<i64>, Str, i64)>);
 
@@ -15,7 +15,6 @@ impl History {
         self.0.push((before, input.topic, input.offset));
     }
 
-    /// Takes the task's mark.
     pub(super) fn take(&self, task: &mut Task) -> Vec<(Str, i64)> {
         let (mut order, mut next) = (Vec::new(), replace_mark(task, None));
         while let Some((before, topic, offset)) = next.map(|index| &self.0[index as usize]) {

@@ -1,18 +1,18 @@
-//! The workers of a Streams app, from a seed: the product's tasks, restoration and committer on a
-//! simulated [`cluster`](crate::cluster), with its replicas, compaction, and coordinators of groups
-//! and transactions.
+//! Seeded simulation of Streams workers. Runs the production tasks, restoration and committer on a
+//! simulated [`cluster`](crate::cluster) with replicas, compaction, and group and transaction
+//! coordinators.
 //!
-//! | module | what |
+//! | module | purpose |
 //! |---|---|
-//! | `apps`, `setup`, `bug` | the apps and what their results must be; what a seed chooses; mistakes on purpose |
+//! | `apps`, `setup`, `bug` | apps and expected results; seeded settings; injected bugs |
 //! | `worker`, `opening`, `session`, `commit` | a worker, in place of the product's runtime: it joins, restores, processes and commits |
 //! | `world` | time, the input, and the end of a run |
 //! | `faults`, `point` | workers are killed or frozen at every step, lose their volumes, and are replaced |
 //! | `check`, `history` | every input record counts once, and state and results are those of a run without faults |
 //!
-//! Not simulated: changelogs that lose committed records. With transactions, the default of an app
-//! with state, a changelog is compacted at any moment. Under `at_least_once` only while it ends
-//! with a whole commit: [`Bug::CompactsUnfinished`] shows what happens otherwise.
+//! Loss of committed changelog records is not simulated. With transactions, the default for
+//! stateful apps, changelogs are compacted at any time. Under `at_least_once`, they are compacted
+//! only when they end with a complete commit; [`Bug::CompactsUnfinished`] shows why.
 
 mod apps;
 mod bug;
@@ -35,35 +35,35 @@ pub use point::{Moment, Stage};
 use crate::{Violation, cluster};
 use world::World;
 
-/// What a run did.
+/// Statistics of a run.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Report {
     /// Commits that workers finished.
     pub commits: u32,
     /// Workers that were killed.
     pub kills: u32,
-    /// Times that a worker was frozen.
+    /// Worker freezes.
     pub freezes: u32,
-    /// Where they were.
+    /// The points at which faults were injected.
     pub points: BTreeSet<(Stage, Moment)>,
     /// Workers that lost their state.
     pub lost_volumes: u32,
-    /// Times that a worker noticed another's records in its changelog.
+    /// Detections of another worker's records in a changelog.
     pub not_alone: u32,
-    /// Times that a broker refused what a worker wrote or committed.
+    /// Writes and commits rejected by a broker.
     pub refusals: u32,
     /// Records of repartition topics that were sent twice and counted once.
     pub duplicates: u64,
     /// Workers of release 0.1 that were started.
     pub old_workers: u32,
-    /// What happened to the brokers.
+    /// Statistics of the broker cluster.
     pub cluster: cluster::Report,
-    /// How long the run was by its own time.
+    /// Simulated duration of the run.
     pub simulated_ms: u64,
 }
 
 impl Report {
-    /// Adds another run's.
+    /// Adds another run's statistics.
     pub fn add(&mut self, other: &Report) {
         self.commits += other.commits;
         self.kills += other.kills;
@@ -79,10 +79,10 @@ impl Report {
     }
 }
 
-/// Runs up to three workers at a time. With `trace` what happens is written to standard error.
+/// Runs up to three concurrent workers. With `trace`, writes events to standard error.
 ///
 /// # Errors
-/// The first broken promise; its step is the simulation's time in milliseconds.
+/// Returns the first invariant violation. Its step is the simulated time in milliseconds.
 pub fn run(seed: u64, bug: Option<Bug>, trace: bool) -> Result<Report, Violation> {
     let mut world =
         World::new(seed, bug, trace).map_err(|what| Violation { seed, step: 0, what })?;
@@ -90,7 +90,7 @@ pub fn run(seed: u64, bug: Option<Bug>, trace: bool) -> Result<Report, Violation
     result.map_err(|what| Violation { seed, step: world.shared.brokers.now() as u32, what })
 }
 
-/// What the first of `seeds` that shows a planted bug finds.
+/// Returns the violation from the first of `seeds` seeds that exposes an injected bug.
 pub fn find(bug: Bug, seeds: u64) -> Option<Violation> {
     (0..seeds).find_map(|seed| run(seed, Some(bug), false).err())
 }

@@ -1,5 +1,4 @@
-//! How a worker gets a task: it reads the changelogs, perhaps as a standby task first, and repairs
-//! them.
+//! Task initialization: reads the changelogs, possibly as a standby first, and repairs them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,8 +23,8 @@ impl Shared {
 }
 
 impl Worker {
-    /// One pass of a standby task: it reads any part of each changelog, writes checkpoints, and
-    /// ends at any moment.
+    /// Runs one standby pass, which reads part of each changelog, writes checkpoints and stops at a
+    /// random point.
     pub(super) async fn follow(&self, id: TaskId) -> Result<(), Ended> {
         let shared = &*self.shared;
         let mut opening = shared.opening(id, &self.volume.stores)?;
@@ -85,8 +84,8 @@ impl Worker {
         Ok(self.stage(stage, writer.write(&records)).await?)
     }
 
-    /// Release 0.1 neither writes nor reads the flags for claims. What they announce comes last in
-    /// the header, and is left unread.
+    /// Release 0.1 neither writes nor reads the claim flags. The flagged fields come last in the
+    /// header and are ignored.
     fn as_of_release(&self, headers: &mut [(Str, Option<Bytes>)]) {
         for (_, value) in
             headers.iter_mut().filter(|(name, _)| self.is_old && *name == COMMIT_HEADER)
@@ -98,8 +97,7 @@ impl Worker {
     }
 }
 
-/// As if a marker had begun a new segment and a day had passed: no segment is spared, and removals
-/// are gone too.
+/// Compacts all segments and drops tombstones, as if a marker had rolled the segment a day ago.
 fn compact_fully(records: &mut Vec<Input>) {
     let latest: BTreeMap<_, _> = records.iter().map(|of| (of.key.clone(), of.offset)).collect();
     records.retain(|of| of.value.is_some() && latest.get(&of.key) == Some(&of.offset));

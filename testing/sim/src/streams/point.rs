@@ -1,33 +1,33 @@
-//! Where a fault can meet a worker.
+//! Fault injection points in a worker.
 
-/// What a worker does with the brokers.
+/// A worker's interaction with the brokers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Stage {
-    /// It takes back what an unfinished commit or a replaced worker has written to a changelog.
+    /// Reverting changelog writes of an unfinished commit or a replaced worker.
     Repair,
-    /// It reads input.
+    /// Reading input.
     Fetch,
-    /// It writes results.
+    /// Writing results.
     Results,
-    /// It claims its changelogs.
+    /// Claiming changelogs.
     Claims,
-    /// It writes a commit to its changelogs.
+    /// Writing a commit to the changelogs.
     Changelogs,
-    /// It adds offsets to its transaction.
+    /// Adding offsets to the transaction.
     SendOffsets,
-    /// It commits its transaction.
+    /// Committing the transaction.
     CommitTransaction,
-    /// It commits offsets without a transaction.
+    /// Committing offsets without a transaction.
     CommitOffsets,
 }
 
-/// How far it has come with that.
+/// Progress within a stage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Moment {
-    /// It has sent nothing.
+    /// No request has been sent.
     Before,
-    /// Requests or their answers are on their way.
+    /// Requests or responses are in flight.
     During,
-    /// The brokers have done it, and the worker's tasks do not know yet.
+    /// The brokers have completed the requests, but the tasks have not been notified.
     After,
 }

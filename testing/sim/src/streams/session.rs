@@ -23,13 +23,13 @@ pub(super) type Offsets = BTreeMap<TopicPartition, i64>;
 pub(super) struct Session<'a> {
     pub(super) worker: &'a Worker,
     pub(super) member: &'a Membership,
-    /// With transactions if the app has them.
+    /// Transactional if the app uses transactions.
     pub(super) writer: Writer,
     pub(super) plain: Writer,
     pub(super) tasks: BTreeMap<TaskId, Task>,
     pub(super) queues: BTreeMap<TaskId, Queues>,
     pub(super) fetched: Offsets,
-    /// What the group has, as far as the worker knows.
+    /// The group's last known committed offsets.
     pub(super) committed: Offsets,
     unsent: Vec<Output>,
 }

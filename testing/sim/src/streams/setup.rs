@@ -18,9 +18,9 @@ pub(super) struct Setup {
     pub(super) topology: Topology,
     pub(super) guarantee: Guarantee,
     pub(super) max_idle_ms: i64,
-    /// Some workers are of release 0.1, as during an upgrade. They know no claims and would count
-    /// wrong beside another writer, so there is one worker at a time, none is frozen, and the
-    /// brokers have no faults.
+    /// Whether some workers run release 0.1, as during an upgrade. They lack claims and miscount
+    /// with concurrent writers, so such runs have one worker at a time, no freezes and no broker
+    /// faults.
     pub(super) is_mixed: bool,
     pub(super) bug: Option<Bug>,
 }
@@ -34,7 +34,7 @@ pub(super) struct Shared {
 }
 
 impl Setup {
-    /// Any 16 seeds in a row have all combinations.
+    /// Any 16 consecutive seeds cover all combinations.
     pub(super) fn new(seed: u64, bug: Option<Bug>) -> Result<Setup, String> {
         let guarantees = [Guarantee::ExactlyOnceV2, Guarantee::AtLeastOnce];
         let of_seed = (App::ALL[seed as usize % 4], guarantees[seed as usize / 4 % 2]);

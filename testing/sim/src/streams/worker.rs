@@ -1,4 +1,4 @@
-//! [`Worker`]: one process. It is a member of the group again and again, until it is killed.
+//! [`Worker`]: one process, which rejoins the group until it is killed.
 
 use std::cell::{Cell, RefCell};
 use std::pin::pin;
@@ -17,14 +17,14 @@ use crate::cluster::{Membership, Writer};
 const HEARTBEAT_MS: u64 = 200;
 const REJOIN_MS: u64 = 30;
 
-/// Why a worker gives up its tasks.
+/// The reason a worker drops its tasks.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Ended {
     #[error("{}", .0.name())]
     Refused(ErrorCode),
     #[error("another worker has written to a changelog")]
     NotAlone,
-    /// No fault explains it.
+    /// A failure that no injected fault explains.
     #[error("{0}")]
     Broken(String),
 }
@@ -50,13 +50,13 @@ impl From<FinishError> for Ended {
     }
 }
 
-/// What outlasts a process.
+/// State that survives a restart.
 #[derive(Clone)]
 pub(super) struct Volume {
     /// The transactional id.
     pub(super) name: Str,
     pub(super) stores: MemoryStores,
-    /// A worker comes back as the member that it was, as a static member does.
+    /// A restarted worker keeps its membership, like a static member.
     pub(super) member: RefCell<Membership>,
 }
 
@@ -69,15 +69,15 @@ impl Volume {
 pub(super) struct Worker {
     pub(super) shared: Rc<Shared>,
     pub(super) volume: Volume,
-    /// It is of release 0.1.
+    /// Whether the worker runs release 0.1.
     pub(super) is_old: bool,
     pub(super) transaction_timeout_ms: i32,
-    /// What it has come to since a fault could last meet it.
+    /// The fault point reached since the last chance to inject a fault.
     pub(super) point: Cell<Option<(Stage, Moment)>>,
 }
 
 impl Worker {
-    /// Returns only when a promise is broken.
+    /// Returns only on an invariant violation.
     pub(super) async fn live(self: Rc<Self>) -> String {
         let Shared { brokers, report, .. } = &*self.shared;
         loop {
@@ -93,8 +93,8 @@ impl Worker {
         }
     }
 
-    /// One generation of the group. A worker that was frozen goes on until a heartbeat is refused,
-    /// and commits once more after that.
+    /// Runs one group generation. After a freeze, the worker continues until a heartbeat is
+    /// rejected, then commits once more.
     async fn take_part(&self) -> Result<(), Ended> {
         let Shared { brokers, setup, .. } = &*self.shared;
         let (name, timeout_ms) = (self.volume.name.clone(), self.transaction_timeout_ms);
@@ -129,7 +129,7 @@ impl Worker {
         select(pin!(heartbeats), pin!(work)).await.factor_first().0
     }
 
-    /// Does `work`, and lets a fault meet the worker before, during and after it.
+    /// Runs `work` with fault points before, during and after it.
     pub(super) async fn stage<T, E>(
         &self,
         stage: Stage,

@@ -13,21 +13,21 @@ use super::worker::{Ended, Volume};
 use super::{Bug, Report};
 use crate::cluster::{self, Brokers, Mistake, Writer};
 
-/// How long input comes and faults go on.
+/// Duration of the input and fault phase.
 const FAULTS_MS: u64 = 20_000;
-/// How long any part of a run may take.
+/// Timeout for each phase of a run.
 const TIMEOUT_MS: u64 = 120_000;
 const TICK_MS: u64 = 2;
-/// No message arrives later.
+/// Maximum message delay.
 const LATEST_MS: u64 = 1_500;
 const LAST_TRANSACTION_TIMEOUT_MS: i32 = 8_000;
 
 pub(super) struct World {
     pub(super) shared: Rc<Shared>,
     pub(super) processes: Vec<Process>,
-    /// Of workers that were killed.
+    /// Volumes of killed workers.
     pub(super) volumes: Vec<Volume>,
-    /// No worker starts earlier.
+    /// Earliest start time of the next worker.
     pub(super) next_start: u64,
     has_faults: bool,
 }
@@ -58,7 +58,7 @@ impl World {
         }
         self.has_faults = true;
         self.until("time passes", async {
-            // The last input may be on its way for as long as the cluster is broken.
+            // The last input may remain in flight until the cluster heals.
             let healed = async {
                 brokers.sleep(FAULTS_MS).await;
                 brokers.heal().map_err(Ended::Broken)
@@ -128,8 +128,8 @@ impl Shared {
         Ok(())
     }
 
-    /// The offsets are read first: all that was made of the input before them is in the repartition
-    /// topics by then.
+    /// Reads the offsets first, so that all output of earlier input is already in the repartition
+    /// topics.
     async fn is_all_committed(&self) -> Result<(), Ended> {
         let ids = self.setup.task_ids().into_iter();
         let inputs: Vec<_> = ids.flat_map(|id| self.setup.inputs(id)).collect();

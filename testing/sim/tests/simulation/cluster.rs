@@ -1,20 +1,20 @@
 //! Whole clusters from fixed seeds. More: `cargo xtask sim --seeds N`, `cargo xtask sim --bugs`.
-#![allow(clippy::print_stdout)] // how many seeds a bug takes is worth knowing
+#![allow(clippy::print_stdout)] // prints the seeds needed to find each bug
 
 use sim::cluster::{Bug, Mistake, Report, Scenario, run};
 use sim::many::find_bugs;
 
-/// Of each scenario.
+/// Seeds per scenario.
 const SEEDS: u64 = 5;
-/// Of those in which something that must happen does so in few runs: a topic gets partitions, a
-/// folder is removed.
+/// Seeds for scenarios that must cover rare events, such as adding partitions or removing a
+/// directory.
 const MORE_SEEDS: u64 = 15;
-/// A planted bug must be found within so many seeds of its scenario; `cargo xtask sim --bugs` looks
-/// for the rare ones too.
+/// Seed budget for finding an injected bug. `cargo xtask sim --bugs` also searches for the rare
+/// ones.
 const BUG_SEEDS: u64 = 200;
 
 #[test]
-fn clusters_keep_their_promises() {
+fn cluster_invariants_hold() {
     let totals: Vec<Report> = std::thread::scope(|scope| {
         let threads: Vec<_> =
             Scenario::ALL.into_iter().map(|scenario| scope.spawn(move || runs(scenario))).collect();
@@ -22,7 +22,7 @@ fn clusters_keep_their_promises() {
     });
     let mut total = Report::default();
     totals.iter().for_each(|report| total.add(report));
-    // A simulation in which nothing happens shows nothing.
+    // Guard against a vacuous pass.
     assert!(total.acknowledged > 5_000, "{total:?}");
     assert!(total.elections > 300 && total.deaths > 300 && total.stops > 50, "{total:?}");
     assert!(total.transactions > 20, "{total:?}");
@@ -63,13 +63,13 @@ fn are_found(bugs: &[Bug], seeds: u64) {
 }
 
 #[test]
-fn planted_bugs_are_found() {
+fn detects_injected_bugs() {
     let bugs: Vec<Bug> = Bug::all().into_iter().filter(|bug| !bug.is_rare()).collect();
     are_found(&bugs, BUG_SEEDS);
 }
 
 #[test]
-fn planted_bugs_are_found_in_streams_groups_too() {
+fn detects_injected_bugs_in_streams_groups() {
     for mistake in [
         Mistake::SilenceIsConsent,
         Mistake::TargetsUnwritten,
@@ -84,20 +84,20 @@ fn planted_bugs_are_found_in_streams_groups_too() {
     }
 }
 
-/// Its records were deleted, a replica with a new disk has taken an old batch once more, and the
-/// answer names the first copy.
+/// The producer's records were deleted, a replica with a new disk accepted an old batch again, and
+/// the response refers to the first copy.
 #[test]
-fn a_producer_goes_on_whose_sequence_has_gone_back() {
+fn producer_continues_after_sequence_regression() {
     run(Scenario::Disks, 1_225_000_469, None, false).unwrap();
 }
 
 #[test]
-fn a_machine_that_has_stopped_within_a_read_withdraws_no_replica() {
+fn crash_during_read_withdraws_no_replica() {
     run(Scenario::Everything, 1_226_000_458, None, false).unwrap();
 }
 
 #[test]
-fn nobody_is_lost_for_good_while_another_machine_is_paused() {
+fn no_machine_is_permanently_lost_while_another_is_paused() {
     run(Scenario::Transactions, 1_227_001_183, None, false).unwrap();
 }
 
@@ -107,12 +107,12 @@ fn a_coordinator_whose_metadata_lags_leaves_no_transaction_open() {
 }
 
 #[test]
-fn a_producer_changes_to_version_2_of_transactions_under_a_new_epoch() {
+fn producer_upgrades_to_transaction_v2_with_new_epoch() {
     run(Scenario::Transactions, 1_229_001_226, None, false).unwrap();
 }
 
 #[test]
-fn a_seed_gives_the_same_run_again() {
+fn same_seed_reproduces_run() {
     for scenario in
         [Scenario::Everything, Scenario::Disks, Scenario::Topics, Scenario::Transactions]
     {

@@ -1,10 +1,10 @@
 //! Connect workers from fixed seeds. More: `cargo xtask sim --scenario connect --seeds N`.
-#![allow(clippy::print_stdout)] // how many seeds a bug takes is worth knowing
+#![allow(clippy::print_stdout)] // prints the seeds needed to find each bug
 
 use sim::connect::{Bug, Report, find, run, run_outage};
 
 const SEEDS: u64 = 50;
-/// A planted bug must be found within so many seeds.
+/// Seed budget for finding an injected bug.
 const BUG_SEEDS: u64 = 200;
 
 #[test]
@@ -13,14 +13,14 @@ fn no_task_runs_twice_and_all_run_after_healing() {
     for seed in 0..SEEDS {
         total.add(&run(seed, None, false).unwrap_or_else(|violation| panic!("{violation}")));
     }
-    // A simulation in which nothing happens shows nothing.
+    // Guard against a vacuous pass.
     assert!(total.rebalances > 500 && total.config_changes > 300, "{total:?}");
     assert!(total.deaths > 100 && total.expulsions > 100 && total.failovers > 100, "{total:?}");
     assert!(total.long_outages > 3 && total.resumptions > 5, "{total:?}");
 }
 
 #[test]
-fn every_planted_bug_is_found() {
+fn detects_injected_bugs() {
     for bug in Bug::ALL {
         let found = find(bug, BUG_SEEDS).unwrap_or_else(|| panic!("{bug:?} was not found"));
         println!("{bug:?} after {} seeds: {}", found.seed + 1, found.what);
@@ -28,7 +28,7 @@ fn every_planted_bug_is_found() {
 }
 
 #[test]
-fn a_lone_workers_jobs_go_on_when_its_coordinator_is_back() {
+fn single_worker_resumes_jobs_after_coordinator_outage() {
     for seed in 0..SEEDS {
         let report = run_outage(seed, None, false).unwrap_or_else(|broken| panic!("{broken}"));
         assert!(report.resumptions > 0, "seed {seed}: {report:?}");
@@ -38,7 +38,7 @@ fn a_lone_workers_jobs_go_on_when_its_coordinator_is_back() {
 }
 
 #[test]
-fn a_seed_gives_the_same_run_again() {
+fn same_seed_reproduces_run() {
     for seed in 0..3 {
         assert_eq!(run(seed, None, false), run(seed, None, false));
     }

@@ -4,7 +4,7 @@ use ::quorum::raft::Planted;
 use ::quorum::raft::explore::{explore, for_bug, small};
 
 #[test]
-fn nothing_breaks_in_small_clusters() {
+fn invariants_hold_in_small_clusters() {
     for bounds in small() {
         if let Err(broken) = explore(&bounds) {
             panic!("{}:\n{broken}", bounds.name);
@@ -12,9 +12,8 @@ fn nothing_breaks_in_small_clusters() {
     }
 }
 
-/// A search that finds nothing proves something only when it would find what is wrong.
 #[test]
-fn planted_bugs_are_found() {
+fn detects_injected_bugs() {
     let missed = Planted::ALL.into_iter().filter(|bug| explore(&for_bug(*bug)).is_ok());
     assert_eq!(missed.collect::<Vec<_>>(), []);
 }

@@ -22,7 +22,7 @@ fn open(disk: &SimDisk) -> (LogDir, Log) {
 }
 
 #[test]
-fn a_full_disk_refuses_and_takes_again_when_there_is_room() {
+fn full_disk_rejects_writes_until_space_is_freed() {
     for seed in 0..50 {
         let disk = SimDisk::new(seed);
         let (dir, mut log) = open(&disk);
@@ -48,9 +48,10 @@ fn a_full_disk_refuses_and_takes_again_when_there_is_room() {
     }
 }
 
-/// A new log's file is made with its first record: a flush from before says nothing of its name.
+/// A log's file is created with its first record, so an earlier flush does not sync its directory
+/// entry.
 #[test]
-fn a_first_record_is_there_whatever_was_flushed_before() {
+fn first_record_is_durable_after_flush_of_empty_log() {
     for seed in 0..50 {
         let disk = SimDisk::new(seed);
         let (dir, mut log) = open(&disk);
@@ -84,7 +85,7 @@ fn a_failed_sync_is_final_until_the_restart() {
 }
 
 #[test]
-fn a_failed_write_ends_the_logs_writing_life() {
+fn failed_write_disables_further_writes() {
     let disk = SimDisk::new(2);
     let (_dir, mut log) = open(&disk);
     log.append(&batch(0), 0, None, 0).unwrap();
@@ -96,7 +97,7 @@ fn a_failed_write_ends_the_logs_writing_life() {
 }
 
 #[test]
-fn cold_reads_say_that_they_would_wait() {
+fn cold_reads_report_would_block() {
     use storage::log::{HotBudget, OpenState, Read};
     let disk = SimDisk::new(3);
     let seam: Arc<dyn Disk> = Arc::new(disk.clone());

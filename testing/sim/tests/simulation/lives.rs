@@ -1,5 +1,5 @@
-//! Lives of a process on a log directory, each ended badly: at any call, or by a kill, or by the
-//! power.
+//! Repeatedly restarts a process on a log directory after crashes at arbitrary calls, kills and
+//! power failures.
 
 use super::workload::Workload;
 
@@ -7,7 +7,7 @@ const SEEDS: u64 = 120;
 const LIVES: usize = 6;
 
 #[test]
-fn what_was_synced_survives_any_crash() {
+fn synced_data_survives_any_crash() {
     for seed in 0..SEEDS {
         let mut workload = Workload::new(seed);
         for life in 0..LIVES {
@@ -16,9 +16,8 @@ fn what_was_synced_survives_any_crash() {
     }
 }
 
-/// The checker itself: a log that forgets to sync must be caught.
 #[test]
-fn a_sync_that_does_nothing_is_found_out() {
+fn detects_no_op_sync() {
     let caught = (0..20).any(|seed| {
         let mut workload = Workload::new(seed);
         workload.disk.break_sync();
@@ -28,7 +27,7 @@ fn a_sync_that_does_nothing_is_found_out() {
 }
 
 #[test]
-fn the_same_seed_gives_the_same_run() {
+fn same_seed_reproduces_run() {
     let run = |seed| {
         let mut workload = Workload::new(seed);
         for _ in 0..3 {

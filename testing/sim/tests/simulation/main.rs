@@ -14,11 +14,11 @@ use storage::planted::{FirstSync, Forgotten};
 
 const SEEDS: u64 = 300;
 const STEPS: u32 = 200;
-/// An image grows with every command, and is compared whole after every crash.
+/// Kept low because the image grows with each command and is fully compared after each crash.
 const METADATA_STEPS: u32 = 60;
 
 #[test]
-fn a_log_keeps_what_was_flushed_through_crashes() {
+fn flushed_records_survive_crashes() {
     let (mut crashes, mut stops) = (0, 0);
     let (mut unacknowledged_lost, mut truncations, mut deletions) = (0, 0, 0);
     let (mut markers, mut interruptions) = (0, 0);
@@ -41,7 +41,7 @@ fn a_log_keeps_what_was_flushed_through_crashes() {
 }
 
 #[test]
-fn the_metadata_log_keeps_what_was_answered_through_crashes() {
+fn acknowledged_metadata_survives_crashes() {
     let (mut compactions, mut failures) = (0, 0);
     for seed in 0..SEEDS {
         let report = metadata_crash::run(seed, METADATA_STEPS, None)
@@ -53,13 +53,13 @@ fn the_metadata_log_keeps_what_was_answered_through_crashes() {
     assert!(failures > 10, "only {failures} failures");
 }
 
-/// The first seed that finds a planted bug.
+/// Returns the first seed that exposes an injected bug.
 fn found(run: impl Fn(u64) -> bool) -> Option<u64> {
     (0..SEEDS).find(|seed| run(*seed))
 }
 
 #[test]
-fn planted_bugs_are_found() {
+fn detects_injected_bugs() {
     let all = [
         Planted::SyncDoesNothing,
         Planted::AcknowledgeBeforeSync,
@@ -82,7 +82,7 @@ fn planted_bugs_are_found() {
 }
 
 #[test]
-fn a_seed_gives_the_same_run_again() {
+fn same_seed_reproduces_run() {
     for seed in 0..5 {
         assert_eq!(log_crash::run(seed, STEPS, None), log_crash::run(seed, STEPS, None));
     }

@@ -1,23 +1,22 @@
 //! Whole quorums from fixed seeds. More: `cargo run --release -p sim -- quorum --seeds N`.
-#![allow(clippy::print_stdout)] // how many seeds a bug takes is worth knowing
+#![allow(clippy::print_stdout)] // prints the seeds needed to find each bug
 
 use sim::quorum::{AnyBug, Bug, Report, TableBug, run, run_with};
 
 const SEEDS: u64 = 150;
-/// A planted bug must be found within so many seeds.
+/// Seed budget for finding an injected bug.
 const BUG_SEEDS: u64 = 1000;
-/// The same for a bug in the rows of tables.
 const TABLE_BUG_SEEDS: u64 = 60;
 
 #[test]
-fn a_quorum_keeps_its_promises() {
+fn quorum_invariants_hold() {
     let mut total = Report::default();
     for seed in 0..SEEDS {
         let report = run(seed, None, false).unwrap_or_else(|violation| panic!("{violation}"));
         total.add(&report);
     }
     println!("{total:?}");
-    // A simulation in which nothing happens shows nothing.
+    // Guard against a vacuous pass.
     assert!(total.acknowledged > 5_000, "{total:?}");
     assert!(total.leaders > 400 && total.deaths > 1_000, "{total:?}");
     assert!(total.lost_disks > 5 && total.voter_changes > 20, "{total:?}");
@@ -25,7 +24,7 @@ fn a_quorum_keeps_its_promises() {
 }
 
 #[test]
-fn every_planted_bug_is_found() {
+fn detects_injected_bugs() {
     let find = |bug| {
         let found = (0..BUG_SEEDS).find_map(|seed| run(seed, Some(bug), false).err());
         let found = found.unwrap_or_else(|| panic!("{bug:?} was not found in {BUG_SEEDS} seeds"));
@@ -38,10 +37,9 @@ fn every_planted_bug_is_found() {
     });
 }
 
-/// Nodes whose images differ are found by another check. This one must find them by what clients
-/// were answered.
+/// Another check detects diverging images. This one must rely on client acknowledgements.
 #[test]
-fn a_row_that_is_lost_or_comes_back_is_found() {
+fn detects_lost_or_resurrected_row() {
     for bug in TableBug::ALL {
         let words = match bug {
             TableBug::SnapshotLacksAcls => "lacks the ACL",
@@ -58,7 +56,7 @@ fn a_row_that_is_lost_or_comes_back_is_found() {
 }
 
 #[test]
-fn a_seed_gives_the_same_run_again() {
+fn same_seed_reproduces_run() {
     for seed in 0..3 {
         assert_eq!(run(seed, None, false), run(seed, None, false));
     }

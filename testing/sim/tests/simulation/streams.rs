@@ -1,21 +1,21 @@
 //! The workers of Streams apps from fixed seeds. More:
 //! `cargo xtask sim --scenario streams --seeds N`.
-#![allow(clippy::print_stdout)] // how many seeds a bug takes is worth knowing
+#![allow(clippy::print_stdout)] // prints the seeds needed to find each bug
 
 use sim::streams::{Bug, Report, Stage, find, run};
 
 /// Each app under each guarantee, and one run with workers of release 0.1.
 const SEEDS: std::ops::Range<u64> = 4..16;
-/// A planted bug must be found within so many seeds.
+/// Seed budget for finding an injected bug.
 const BUG_SEEDS: u64 = 100;
 
 #[test]
-fn counts_and_joins_are_exact_whatever_happens_to_workers_and_brokers() {
+fn counts_and_joins_are_exact_under_worker_and_broker_faults() {
     let mut total = Report::default();
     for seed in SEEDS {
         total.add(&run(seed, None, false).unwrap_or_else(|violation| panic!("{violation}")));
     }
-    // A simulation in which nothing happens shows nothing.
+    // Guard against a vacuous pass.
     use Stage::{Changelogs, Claims, CommitOffsets, CommitTransaction, Results, SendOffsets};
     for stage in [Results, Claims, Changelogs, SendOffsets, CommitTransaction, CommitOffsets] {
         assert!(total.points.iter().any(|(met, _)| *met == stage), "{stage:?}: {total:?}");
@@ -28,7 +28,7 @@ fn counts_and_joins_are_exact_whatever_happens_to_workers_and_brokers() {
 
 /// `cargo xtask sim --bugs` also looks for the one that takes many seeds.
 #[test]
-fn planted_bugs_are_found() {
+fn detects_injected_bugs() {
     for bug in Bug::ALL.into_iter().filter(|bug| *bug != Bug::CompactsUnfinished) {
         let found = find(bug, BUG_SEEDS).unwrap_or_else(|| panic!("{bug:?} was not found"));
         println!("{bug:?} after {} seeds: {}", found.seed + 1, found.what);
@@ -36,6 +36,6 @@ fn planted_bugs_are_found() {
 }
 
 #[test]
-fn a_seed_gives_the_same_run_again() {
+fn same_seed_reproduces_run() {
     assert_eq!(run(5, None, false), run(5, None, false));
 }

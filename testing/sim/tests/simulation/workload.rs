@@ -1,5 +1,5 @@
-//! Random work on two partitions of a log directory, and the checker: what was made durable is
-//! there, what is there was written.
+//! A random workload on two partitions of a log directory. Checks that durable data survives and
+//! that all recovered data was written.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -20,20 +20,19 @@ const PARTITIONS: usize = 2;
 const KEPT_FILES: usize = 1;
 const PRODUCERS: i64 = 3;
 
-/// What should be in one partition.
+/// The expected contents of a partition.
 #[derive(Debug, Default)]
 struct Model {
-    /// Everything appended, by base offset: batch bytes from the attributes on (what the log may
-    /// not change).
+    /// Appended batches by base offset, from the attributes field on (the bytes the log must not
+    /// change).
     batches: BTreeMap<i64, Batch>,
     end: i64,
     /// Offsets before this have been synced: they must survive.
     synced: i64,
-    /// The next sequence of each producer.
     sequences: [i32; PRODUCERS as usize],
 }
 
-/// A process that works on the disk, and what it should find there after a crash.
+/// A disk workload and its expected state after a crash.
 #[derive(Debug)]
 pub(crate) struct Workload {
     pub(crate) disk: SimDisk,
@@ -41,7 +40,7 @@ pub(crate) struct Workload {
     models: [Model; PARTITIONS],
 }
 
-/// One life of the process.
+/// One run of the process.
 struct Life {
     dir: LogDir,
     logs: Vec<Log>,
@@ -57,7 +56,7 @@ impl Workload {
         Self { disk: SimDisk::new(seed), rng, models: Default::default() }
     }
 
-    /// Opens, checks, works for a while, and ends in one of several bad ways.
+    /// Opens and checks the logs, runs random steps, then crashes in one of several ways.
     pub(crate) fn life(&mut self) -> Result<(), String> {
         let mut life = self.start().map_err(|e| format!("cannot start: {e}"))?;
         self.check(&life)?;
@@ -66,14 +65,14 @@ impl Workload {
             self.disk.stop_after_calls(calls);
         }
         for _ in 0..self.rng.u32(1..120) {
-            // After an error (the machine has stopped) nothing that follows could have an effect.
+            // An error means the machine has stopped, so further steps have no effect.
             if self.step(&mut life).is_err() {
                 break;
             }
         }
         match self.rng.u8(..6) {
             0 | 1 => {
-                // Not a failure of the test: the crash that follows is what it is about.
+                // Errors are expected: the test targets the crash that follows.
                 let _ = self.stop(life);
                 self.disk.crash();
             }
@@ -120,7 +119,7 @@ impl Workload {
         let model = &mut self.models[i];
         let appended = match &result {
             Ok(Appended { base_offset, .. }) => *base_offset,
-            // It may be on disk all the same, as what was written last.
+            // The failed append may still be on disk as the last write.
             Err(_) => model.end,
         };
         assert_eq!(appended, model.end);
@@ -154,7 +153,7 @@ impl Workload {
         Ok(())
     }
 
-    /// A clean stop, unless the machine stops in the middle of it; then the power goes.
+    /// Shuts down cleanly, unless the machine stops midway, then cuts the power.
     fn stop(&mut self, mut life: Life) -> Result<(), DiskError> {
         for (i, log) in life.logs.iter_mut().enumerate() {
             log.close()?;
@@ -166,7 +165,7 @@ impl Workload {
         life.dir.mark_clean(-1)
     }
 
-    /// Compares what the logs hold with the models, and takes what survived as what is.
+    /// Compares the logs with the models, then updates the models to the surviving data.
     fn check(&mut self, life: &Life) -> Result<(), String> {
         for (log, model) in life.logs.iter().zip(&mut self.models) {
             check_log(log, model)?;
@@ -180,7 +179,7 @@ fn check_log(log: &Log, model: &mut Model) -> Result<(), String> {
     if end < model.synced {
         return Err(format!("synced up to {}, but the log ends at {end}", model.synced));
     }
-    // What was not synced may be gone; it must be gone from its first byte on.
+    // Unsynced data may be lost, but only as a suffix.
     model.batches.retain(|base, _| *base < end);
     model.end = end;
     let mut offset = 0;

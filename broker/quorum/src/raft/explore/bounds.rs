@@ -1,4 +1,4 @@
-//! [`Bounds`]: which configurations a search goes through.
+//! [`Bounds`]: the limits of a search.
 
 use protocol::Uuid;
 

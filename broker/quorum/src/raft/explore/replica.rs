@@ -1,4 +1,4 @@
-//! [`Replica`]: one engine with its disk, and what it said.
+//! [`Replica`]: one engine with its disk and output.
 
 use bytes::Bytes;
 use protocol::Uuid;

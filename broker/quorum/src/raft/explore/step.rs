@@ -1,4 +1,4 @@
-//! [`Step`]: what may happen next.
+//! [`Step`]: a possible transition.
 
 use std::rc::Rc;
 

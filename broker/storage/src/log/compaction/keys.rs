@@ -1,4 +1,4 @@
-//! [`KeyOffsets`]: the newest offset of each key, in so much memory and no more.
+//! [`KeyOffsets`]: the latest offset of each key, in bounded memory.
 
 use std::hash::{BuildHasher, RandomState};
 

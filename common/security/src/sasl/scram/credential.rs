@@ -1,4 +1,4 @@
-//! [`Credential`]: what a broker keeps of a password.
+//! [`Credential`]: the stored form of a password.
 
 use std::fmt;
 

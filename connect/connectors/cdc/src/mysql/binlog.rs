@@ -1,4 +1,4 @@
-//! Reads the log as a replica does.
+//! Reads the binlog as a replica.
 
 pub(super) mod file;
 mod tables;

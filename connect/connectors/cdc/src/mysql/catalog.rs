@@ -1,4 +1,4 @@
-//! The tables as they are now, described as the log would describe them.
+//! Reads current table definitions from the catalog, in the binlog's form.
 
 use super::charset::Charset;
 use super::field::{Description, Field, Kind};
@@ -21,7 +21,7 @@ pub(super) async fn tables(session: &mut Session, type_: &str) -> Result<Vec<Tab
     Ok(tables)
 }
 
-/// The condition for the table's rows in `information_schema`.
+/// Returns the SQL condition that selects the table in `information_schema`.
 pub(super) fn is_table(table: &TableName) -> String {
     let [namespace, name] = [&table.namespace, &table.name].map(|name| hex(name.as_bytes()));
     format!("TABLE_SCHEMA = _utf8mb4 x'{namespace}' AND TABLE_NAME = _utf8mb4 x'{name}'")
@@ -59,7 +59,7 @@ pub(super) async fn describe(
     Ok(Description { name, fields, key })
 }
 
-/// `declaration` is such as `decimal(9,2) unsigned`.
+/// Maps a column type. `declaration` is, for example, `decimal(9,2) unsigned`.
 fn kind(type_: &str, declaration: &str, charset: Charset) -> Kind {
     let arguments = declaration
         .split_once('(')

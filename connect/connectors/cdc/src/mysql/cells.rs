@@ -1,4 +1,4 @@
-//! Rows and values as the log has them.
+//! Decoding of binlog rows and values.
 
 mod decimals;
 
@@ -90,7 +90,7 @@ pub(super) fn value(field: &Field, form: &Form, mut cell: Cursor) -> Option<Valu
             let (seconds, us) = split(cell.big(length)?, length - 4)?;
             field.time(form, (seconds > 0).then(|| seconds * SECOND_US + us))
         }
-        // 0 stands for a value that was not allowed.
+        // Index 0 represents an invalid value.
         Kind::Enum(labels) => Some(Value::string(
             (cell.little(length)? as usize)
                 .checked_sub(1)
@@ -107,7 +107,7 @@ pub(super) fn value(field: &Field, form: &Form, mut cell: Cursor) -> Option<Valu
     }
 }
 
-/// What stands before the fraction, and the fraction in microseconds.
+/// Splits a packed time into its integer part and microseconds.
 fn split(number: u64, fraction_bytes: usize) -> Option<(i64, i64)> {
     let unit = [0, 10_000, 100, 1].get(fraction_bytes)?;
     let whole = number >> (8 * fraction_bytes);

@@ -1,4 +1,4 @@
-//! The log has text in the character set of its column.
+//! Character sets. The binlog stores text in its column's character set.
 
 use std::collections::HashMap;
 
@@ -32,7 +32,7 @@ impl Charset {
             "euckr" => "euc-kr",
             "macroman" => "macintosh",
             "tis620" => "tis-620",
-            // Such as latin1, which is windows-1252 to both, cp1250 and gbk.
+            // For example cp1250, gbk, and latin1, which both sides treat as windows-1252.
             same => same,
         };
         Encoding::for_label(label.as_bytes()).map_or(Charset::Unknown, Charset::Other)
@@ -52,11 +52,11 @@ impl Charset {
     }
 }
 
-/// The character set of each collation, by its number.
+/// Returns the character set of each collation id.
 pub(super) async fn of_collations(
     session: &mut Session,
 ) -> Result<HashMap<usize, Charset>, Failure> {
-    // Since then, a collation of MariaDB has a number for each character set.
+    // Newer MariaDB versions give a collation one id per character set.
     let is_split =
         session.is_mariadb() && session.connection.conn()?.server_version() >= (10, 10, 0);
     let table = if is_split { "COLLATION_CHARACTER_SET_APPLICABILITY" } else { "COLLATIONS" };

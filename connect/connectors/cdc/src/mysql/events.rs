@@ -18,14 +18,14 @@ pub(super) enum Event {
         file: String,
         pos: u64,
     },
-    /// The first event of each transaction, and of each statement that stands alone.
+    /// The first event of a transaction or standalone statement.
     Begin {
         gtid: Option<String>,
         time_us: Option<i64>,
         is_xa: bool,
     },
     Commit,
-    /// The end of the first of an XA transaction's two phases.
+    /// The end of an XA transaction's prepare phase.
     XaPrepare,
     Query {
         thread: u64,
@@ -41,23 +41,23 @@ pub(super) enum Event {
         is_whole: bool,
         rows: Cursor,
     },
-    /// With the table that it concerns, where that can be seen.
+    /// An unsupported event, with its table if known.
     Unsupported {
         table: Option<u64>,
         what: &'static str,
     },
     /// The server has failed to log a change.
     Incident,
-    /// A sign of life, which is not in the file.
+    /// A keepalive, which is not stored in the file.
     Heartbeat,
     Other,
 }
 
-/// `server` is the one that the event first came from.
+/// Parses an event. `server` is the originating server's id.
 pub(super) fn parse(type_: u8, server: u32, mut input: Cursor) -> Option<Event> {
     Some(match type_ {
         2 => query(input, 0)?,
-        // `LOAD DATA` as a statement, which also says where its file is.
+        // Statement-based `LOAD DATA`, which has extra fields for its file.
         18 => query(input, 13)?,
         4 => Event::Rotate {
             pos: input.little(8)?,
@@ -137,7 +137,7 @@ fn gtid(is_named: bool, mut input: Cursor) -> Option<Event> {
             [&id[..4], &id[4..6], &id[6..8], &id[8..10], &id[10..]].map(hex).join("-")
         )
     });
-    // The highest bit says whether another time follows.
+    // The highest bit indicates a second timestamp.
     let time_us =
         input.skip(17).and_then(|()| input.little(7)).map(|time| (time & !(1 << 55)) as i64);
     Some(Event::Begin { gtid, time_us, is_xa: false })
@@ -190,7 +190,7 @@ mod tests {
         #![proptest_config(crate::seeded())]
 
         #[test]
-        fn rows_are_the_end_of_their_event(bytes in prop::collection::vec(prop::sample::select(&[0u8, 1, 2, 3, 254, 255][..]), 0..60)) {
+        fn rows_extend_to_end_of_event(bytes in prop::collection::vec(prop::sample::select(&[0u8, 1, 2, 3, 254, 255][..]), 0..60)) {
             for type_ in 0..=255 {
                 if let Some(Event::Rows { rows, .. }) = parse(type_, 1, Cursor(bytes.clone().into())) {
                     prop_assert!(bytes[9..].ends_with(&rows.0));

@@ -18,7 +18,7 @@ use crate::table::{Column, Definition, Table};
 /// MariaDB adds such a column for each `UNIQUE` index on long values. Only the log has it.
 const HIDDEN_HASH: &str = "DB_ROW_HASH_";
 
-/// Times have the number of their digits after the seconds.
+/// Column type. Temporal types carry their fractional seconds precision.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Integer {
@@ -38,7 +38,7 @@ pub(super) enum Kind {
     DateTime(usize),
     Timestamp(usize),
     Text,
-    /// The log leaves out the zeros at the end of a `BINARY`.
+    /// The binlog omits the trailing zeros of a `BINARY`.
     Binary {
         padded_to: usize,
     },
@@ -54,7 +54,7 @@ pub(super) struct Field {
     pub(super) kind: Kind,
     pub(super) charset: Charset,
     pub(super) is_required: bool,
-    /// In the log: the bytes of a value's length, or of the number of an `ENUM` or `SET`.
+    /// Size in the binlog of a length prefix or an `ENUM` or `SET` value.
     pub(super) width: usize,
 }
 
@@ -65,7 +65,7 @@ pub(super) struct Description {
     pub(super) key: Vec<String>,
 }
 
-/// What a column's values become, where the configuration has a say or the kind is not enough.
+/// Target representation of a column, where the type alone does not determine it.
 #[derive(Debug)]
 pub(super) enum Form {
     Plain(Type),

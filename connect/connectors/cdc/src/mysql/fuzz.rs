@@ -1,5 +1,4 @@
-//! Any bytes as an event, a statement, a JSON document, and the description of a table with a row
-//! behind it.
+//! Fuzzes the parsers of events, statements, JSON, table maps and rows.
 
 use std::collections::HashMap;
 

@@ -1,4 +1,4 @@
-//! MySQL's binary form of JSON, written as the server writes it.
+//! Converts MySQL's binary JSON to text in the server's format.
 
 use std::fmt::Write;
 
@@ -11,7 +11,7 @@ use crate::cursor::Cursor;
 /// The server's own limit is 100.
 const MAX_DEPTH: usize = 128;
 
-/// The text of a document is at most so many times as long as its bytes, unless its parts overlap.
+/// Maximum ratio of text to binary size. Only overlapping parts can exceed it.
 const MAX_GROWTH: usize = 16;
 
 struct Writer {
@@ -27,7 +27,7 @@ pub(super) fn text(bytes: Bytes) -> Option<String> {
     Some(writer.out)
 }
 
-/// Bytes behind a length of seven bits a byte.
+/// Reads bytes with a varint length prefix.
 fn counted(input: &mut Cursor) -> Option<Bytes> {
     let mut length = 0;
     for shift in [0, 7, 14, 21, 28] {
@@ -68,7 +68,7 @@ impl Writer {
         }
     }
 
-    /// The count, the size, where each key is, and each value or where it is. These numbers have
+    /// Reads an object or array: count, size, key offsets, then values or their offsets, each
     /// `width` bytes.
     fn container(
         &mut self,
@@ -137,7 +137,7 @@ mod tests {
         [0, 1, 0, 24, 0, 11, 0, 1, 0, 2, 12, 0, b'a', 2, 0, 12, 0, 5, 1, 0, 12, 10, 0, 1, b'x'];
 
     #[test]
-    fn a_document_is_written_as_the_server_writes_it() {
+    fn output_matches_server_format() {
         assert_eq!(text(DOCUMENT.to_vec().into()).unwrap(), r#"{"a": [1, "x"]}"#);
     }
 
@@ -145,7 +145,7 @@ mod tests {
         #![proptest_config(crate::seeded())]
 
         #[test]
-        fn a_damaged_document_gives_json_or_nothing(damage in prop::collection::vec((0..DOCUMENT.len(), 0u8..16), 1..4)) {
+        fn corrupt_document_yields_valid_json_or_none(damage in prop::collection::vec((0..DOCUMENT.len(), 0u8..16), 1..4)) {
             let mut bytes = DOCUMENT.to_vec();
             damage.into_iter().for_each(|(index, byte)| bytes[index] = byte);
             prop_assert!(text(bytes.into()).is_none_or(|text| serde_json::from_str::<serde_json::Value>(&text).is_ok()));

@@ -1,12 +1,11 @@
 //! MySQL and MariaDB: the binary log in row format. Its events describe their tables, so no history
 //! of schemas is kept.
 //!
-//! * `session`, `unlogged`: a connection, and what the server has to be set to.
-//! * `start`, `xa`: the place in the log that belongs to a snapshot; `snapshot`, `catalog`: its
-//!   rows and their columns.
-//! * `binlog`: the stream of events; `events`, `statement`, `table_map`, `cells`, `jsonb`: what is
-//!   in them.
-//! * `field`, `charset`: types and values, for both; `versioned`: tables that are refused.
+//! * `session`, `unlogged`: connections and required server settings.
+//! * `start`, `xa`: the binlog position of a snapshot; `snapshot`, `catalog`: its rows and columns.
+//! * `binlog`: the event stream; `events`, `statement`, `table_map`, `cells`, `jsonb`: event
+//!   parsing.
+//! * `field`, `charset`: shared types and values; `versioned`: unsupported tables.
 
 mod binlog;
 mod catalog;
@@ -139,7 +138,7 @@ pub(crate) async fn read(
     }
 }
 
-/// The position's file, when that was created, and the place in it.
+/// Returns the current file, its creation time and the position in it.
 fn place(output: &Output) -> (String, Option<u64>, u64) {
     match output.position().map(|position| &position.place) {
         Some(Place::Binlog { file, created, pos, .. }) => (file.clone(), *created, *pos),

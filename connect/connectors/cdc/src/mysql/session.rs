@@ -1,4 +1,4 @@
-//! A connection, and what its server has to be set to.
+//! Connections and required server settings.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -13,18 +13,18 @@ use crate::settings::Server;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 const KEEPALIVE: Duration = Duration::from_secs(30);
 
-/// An event has a row twice, so it may be larger than what the server takes from clients.
+/// An update event holds a row twice, so it may exceed the server's packet limit.
 const MAX_PACKET: usize = 1 << 30;
 
-/// Values come as the log has them; the server waits a day for a paused task; a snapshot has no
-/// limit on its time.
+/// Matches value formats to the binlog, allows a task to pause for a day, and disables snapshot
+/// timeouts.
 const SETUP: [&str; 2] = [
     "SET NAMES utf8mb4, character_set_results = NULL, time_zone = '+00:00', sql_mode = '', sql_select_limit = 18446744073709551615, \
      net_write_timeout = 86400 /*!80000 , max_execution_time = 0 */ /*M! , max_statement_time = 0 */",
     "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ",
 ];
 
-/// Variables with the values that they need, and whether each server has them.
+/// Variable name, required value, and whether every server has the variable.
 const REQUIRED: [(&str, &str, bool); 7] = [
     ("log_bin", "ON", true),
     ("binlog_format", "ROW", true),
@@ -43,8 +43,8 @@ pub(super) struct Session {
 impl From<Error> for Failure {
     fn from(error: Error) -> Failure {
         match error {
-            // The log cannot be read from there. The code is also for a replica that another one
-            // has replaced.
+            // The position is unreadable. The same code is used when another replica replaces this
+            // one.
             Error::Server(server)
                 if server.code == 1236 && !server.message.contains("same server_") =>
             {
@@ -115,7 +115,7 @@ impl Session {
         self.variables.get("server_id")?.parse().ok()
     }
 
-    /// The first `N` columns of each row, with empty text for null.
+    /// Returns the first `N` columns of each row, with null as an empty string.
     pub(super) async fn rows<const N: usize>(
         &mut self,
         sql: &str,

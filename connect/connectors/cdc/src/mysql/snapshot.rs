@@ -11,14 +11,14 @@ use crate::output::Output;
 use crate::settings::Settings;
 use crate::snapshot::Snapshot;
 
-/// The session has begun the transaction.
+/// Reads the snapshot. The session must already be in its transaction.
 pub(super) async fn read(
     settings: &Settings,
     options: &Options,
     session: &mut Session,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    // If a row were delivered before, a second attempt might begin later in the log, behind its
+    // Store this before any row, or a retry could start later in the binlog and miss that row's
     // delete.
     output.store_position().await?;
     let (file, _, pos) = super::place(output);

@@ -1,4 +1,4 @@
-//! Begins a snapshot without a lock, and finds its place in the log.
+//! Starts a lock-free snapshot and finds its binlog position.
 
 use std::time::Duration;
 
@@ -12,12 +12,11 @@ use crate::settings::Settings;
 
 const BEGIN: &str = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY";
 
-/// How often MySQL is asked for a moment without a commit.
+/// Maximum attempts to find a moment without a commit in progress.
 const ATTEMPTS: usize = 200;
 const PAUSE: Duration = Duration::from_millis(5);
 
-/// Gives a connector without a position its first one, and begins the transaction of a snapshot
-/// that is due.
+/// Sets the initial position if there is none, and starts the snapshot transaction if needed.
 pub(super) async fn prepare(
     settings: &Settings,
     options: &Options,
@@ -77,8 +76,8 @@ pub(super) async fn end_of_log(session: &mut Session) -> Result<Place, Failure> 
     place(session, status.map(|[file, pos, ..]| [file, pos]))
 }
 
-/// The snapshot has all committed transactions before the place. It has no other, unless a MySQL
-/// server never pauses between its commits.
+/// Starts a snapshot with all transactions before the returned position. It includes later ones
+/// only if MySQL commits continuously.
 async fn begin_snapshot(session: &mut Session) -> Result<Place, Failure> {
     if session.is_mariadb() {
         session.run(BEGIN).await?;
@@ -105,8 +104,8 @@ async fn begin_snapshot(session: &mut Session) -> Result<Place, Failure> {
     Ok(before)
 }
 
-/// A transaction is in the log before it is visible. Between the two it owns its GTID, or counts as
-/// an anonymous one.
+/// Returns whether a transaction is logged but not yet visible. Such a transaction owns its GTID or
+/// counts as anonymous.
 async fn is_committing(session: &mut Session) -> Result<bool, Failure> {
     let owned = session.rows("SELECT @@global.gtid_owned").await?;
     let anonymous =

@@ -1,4 +1,4 @@
-//! What a statement in the log means to the connector, as far as its first words say.
+//! Classifies binlog statements by their leading keywords.
 
 mod create;
 mod words;
@@ -9,22 +9,22 @@ use crate::selection::TableName;
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Statement {
     Commit,
-    /// With its name in lower case.
+    /// A savepoint and its lower-case name.
     Savepoint(String),
-    /// Back to a savepoint, or all of the transaction.
+    /// A rollback to a savepoint or of the whole transaction.
     Rollback(Option<String>),
-    /// With the hash of the transaction's id.
+    /// `XA START`, with the hash of the transaction id.
     XaStart(u64),
-    /// Of a transaction that was prepared.
+    /// Commit of a prepared transaction.
     XaCommit(u64),
     XaRollback(u64),
     Truncate(TableName),
-    /// A change of rows that the log has as a statement, with the tables that it may change.
+    /// A statement-based write and the tables that it may change.
     Write(Vec<TableName>),
     Other,
 }
 
-/// `database` is the one in use.
+/// Classifies `sql`. `database` is the default database.
 pub(super) fn read(sql: &str, database: &str, sql_mode: u64) -> Statement {
     let mut words = Words(sql, sql_mode);
     let mut verb = words.keyword();
@@ -58,8 +58,7 @@ pub(super) fn read(sql: &str, database: &str, sql_mode: u64) -> Statement {
     }
 }
 
-/// FNV-1a, because offsets have the result. The server writes an id in one form, whatever the
-/// client wrote.
+/// Uses FNV-1a, which is stable, because offsets store the hash. The server normalizes the id.
 fn hash(id: &str) -> u64 {
     let add = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
     id.trim().bytes().fold(0xcbf2_9ce4_8422_2325, add)

@@ -1,5 +1,5 @@
-//! The event that describes a table before its rows. With `binlog_row_metadata=FULL` it has names,
-//! signs, character sets and the key.
+//! The table map event. With `binlog_row_metadata=FULL` it includes names, signedness, character
+//! sets and the key.
 
 mod part;
 #[cfg(test)]
@@ -14,14 +14,14 @@ use crate::cursor::Cursor;
 use crate::error::Failure;
 use crate::selection::TableName;
 
-/// What the meaning of the event depends on.
+/// Server properties needed to interpret the event.
 #[derive(Debug)]
 pub(super) struct Dialect {
     pub(super) is_mariadb: bool,
     pub(super) charsets: HashMap<usize, Charset>,
 }
 
-/// Reads what follows the table's number.
+/// Reads the table name, which follows the table id.
 pub(super) fn name(input: &mut Cursor) -> Option<TableName> {
     input.skip(3)?;
     let namespace = input.terminated()?;
@@ -29,7 +29,7 @@ pub(super) fn name(input: &mut Cursor) -> Option<TableName> {
     Some(TableName { namespace, name: input.terminated()? })
 }
 
-/// Reads what follows the table's name.
+/// Reads the column definitions, which follow the table name.
 pub(super) fn describe(
     name: TableName,
     mut input: Cursor,
@@ -103,7 +103,7 @@ fn kind(type_: u8, details: &mut Cursor) -> Option<(Kind, usize)> {
     })
 }
 
-/// Each part lists only the columns that it can say something about. Gives the key.
+/// Applies the optional metadata, whose parts list only the relevant columns. Returns the key.
 fn complete(fields: &mut [Field], parts: &Parts, dialect: &Dialect) -> Option<Vec<String>> {
     let is_string = |field: &&mut Field| {
         matches!(field.kind, Kind::Binary { .. })

@@ -1,5 +1,5 @@
-//! Settings with which a server leaves changes out of its log. Only a restart changes them, so each
-//! connection checks them.
+//! Server settings that omit changes from the binlog. They change only on restart, so they are
+//! checked per connection.
 
 use super::session::Session;
 use super::{catalog, start};
@@ -41,7 +41,7 @@ async fn is_replica(session: &mut Session) -> Result<bool, Failure> {
     Ok(!session.rows::<0>(sql).await?.is_empty())
 }
 
-/// The lists have commas between their names. The second counts only without the first.
+/// Applies the comma-separated filters. `ignored` applies only if `only` is empty.
 fn is_logged(database: &str, only: &str, ignored: &str) -> bool {
     let is_in = |list: &str| format!(",{list},").contains(&format!(",{database},"));
     if only.is_empty() { !is_in(ignored) } else { is_in(only) }
@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_database_is_logged_as_the_lists_say() {
+    fn applies_binlog_database_filters() {
         assert!(is_logged("shop", "a,shop", "shop"));
         assert!(is_logged("shop", "", "shops"));
         assert!(!is_logged("shop", "shops", ""));

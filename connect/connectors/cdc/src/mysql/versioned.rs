@@ -1,5 +1,5 @@
-//! MariaDB's tables `WITH SYSTEM VERSIONING` are refused. The log has their history as rows with
-//! other keys, and a delete as an update.
+//! Rejects MariaDB tables `WITH SYSTEM VERSIONING`. The binlog shows their history as extra rows
+//! and deletes as updates.
 
 use super::catalog;
 use super::field::{Description, Field, Kind};
@@ -18,7 +18,7 @@ fn refusal(name: &TableName) -> Failure {
     ))
 }
 
-/// Before a snapshot.
+/// Checks all captured tables before a snapshot.
 pub(super) async fn check_all(settings: &Settings, session: &mut Session) -> Result<(), Failure> {
     if session.is_mariadb() {
         for name in catalog::tables(session, "SYSTEM VERSIONED").await? {
@@ -30,8 +30,8 @@ pub(super) async fn check_all(settings: &Settings, session: &mut Session) -> Res
     Ok(())
 }
 
-/// The log does not mark such a table. But it has two columns for the period, and one of them is
-/// added to its key.
+/// Checks a table from the binlog, which has no flag for this. Such a table has two period columns,
+/// one in its key.
 pub(super) async fn check_logged(settings: &Settings, table: &Description) -> Result<(), Failure> {
     let may_be_bound = |field: &&Field| {
         matches!(field.kind, Kind::Timestamp(6) | Kind::Integer { bytes: 8, is_unsigned: true })

@@ -1,5 +1,5 @@
-//! XA transactions that are prepared at the first start. Their rows are in the log before its
-//! place, and visible only after their commit.
+//! XA transactions prepared at the first start. Their rows precede the start position but become
+//! visible only on commit.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ type Id = [String; 4];
 #[derive(Debug)]
 pub(super) struct Transactions {
     prepared: Option<Vec<Id>>,
-    /// How many commits have begun.
+    /// Number of commits started.
     commits: Vec<[String; 2]>,
 }
 
@@ -30,8 +30,8 @@ impl Transactions {
         self.prepared.is_none()
     }
 
-    /// Waits for the end of those that are prepared now. True if one may have been prepared at some
-    /// moment since `self` was read.
+    /// Waits for prepared transactions to end. Returns whether any may have been prepared since
+    /// `self` was read.
     pub(super) async fn wait_for_prepared(
         &self,
         session: &mut Session,
@@ -60,9 +60,9 @@ async fn count_commits(session: &mut Session) -> Result<Vec<[String; 2]>, Failur
     session.rows("SHOW GLOBAL STATUS LIKE 'Com_xa_commit'").await
 }
 
-/// None if the user has no right to ask. Few users of MySQL have it, and few servers have such
-/// transactions. One that is older than the server's start is not counted; then the log has its
-/// commit without its beginning.
+/// Lists prepared transactions, or returns `None` without the privilege. Both that privilege and XA
+/// are rare on MySQL. One prepared before a server restart is not counted, so its commit appears
+/// without its start.
 async fn prepared(session: &mut Session) -> Result<Option<Vec<Id>>, Failure> {
     match session.rows("XA RECOVER").await {
         Err(Failure::Passing(message))

@@ -20,7 +20,7 @@ pub(crate) enum Change {
 }
 
 impl Output {
-    /// Counts changes of tables that are not captured, so that positions do not depend on what is.
+    /// Counts changes to uncaptured tables, so that positions do not depend on the filters.
     pub(crate) fn pass_changes(&mut self, count: usize) {
         self.changes += count as u64;
     }
@@ -79,7 +79,8 @@ impl Output {
         }
     }
 
-    /// After a restart the server sends the whole transaction again.
+    /// Adds a record unless already delivered. After a restart the server resends the whole
+    /// transaction.
     fn push_step(&mut self, step_of_change: u64, record: ConnectRecord) {
         let step = (self.changes - 1) * STEPS + step_of_change;
         if let Some(position) = self.position.as_mut().filter(|position| position.step < step) {

@@ -1,4 +1,4 @@
-//! Records that only move the offset on.
+//! Heartbeat records, which only advance the offset.
 
 use std::time::{Duration, Instant};
 
@@ -9,7 +9,7 @@ use crate::envelope::{now_us, structure};
 use crate::error::Failure;
 use crate::settings::Settings;
 
-/// Without regular heartbeats: how long the position may be ahead of the last record's offset.
+/// Maximum time that the stored offset may lag the position when heartbeats are off.
 const MAX_SILENCE: Duration = Duration::from_secs(10);
 
 impl Output {
@@ -31,7 +31,7 @@ impl Output {
         if is_due && !self.is_full() { self.heartbeat() } else { Ok(()) }
     }
 
-    /// How often a reader of the log looks whether a heartbeat is due.
+    /// Returns the interval for checking whether a heartbeat is due.
     pub(crate) fn ticks(&self) -> tokio::time::Interval {
         let second = Duration::from_secs(1);
         let mut ticks = tokio::time::interval(

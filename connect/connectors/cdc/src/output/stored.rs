@@ -1,4 +1,4 @@
-//! Offsets that are stored without a change: the position before a snapshot, and those of tables.
+//! Offsets stored without a change event: the pre-snapshot position and per-table offsets.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +14,7 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 const MAX_TABLES: usize = 100_000;
 
 impl Output {
-    /// Waits until Kafka has the position's place and tables.
+    /// Waits until the log position and snapshot tables are committed to Kafka.
     pub(crate) async fn store_position(&mut self) -> Result<(), Failure> {
         if !self.is_position_stored() {
             self.heartbeat()?;

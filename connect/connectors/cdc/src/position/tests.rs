@@ -7,7 +7,7 @@ fn read(product: Product, json: &str) -> Result<Position, String> {
 }
 
 #[test]
-fn offsets_of_debezium_and_of_people_are_read() {
+fn parses_debezium_and_hand_written_offsets() {
     let at = |lsn, in_snapshot| Ok(Position::at(Place::Lsn(lsn), in_snapshot));
     for (json, expected) in [
         (r#"{"lsn_proc":9,"lsn_commit":7,"lsn":9,"txId":1}"#, at(7, false)),
@@ -22,7 +22,7 @@ fn offsets_of_debezium_and_of_people_are_read() {
 }
 
 #[test]
-fn an_xa_transaction_is_known_from_its_preparation_to_its_end() {
+fn tracks_xa_transaction_from_prepare_to_end() {
     let mut position = read(Product::MySql, r#"{"file":"f","pos":4,"xa_unknown":true}"#).unwrap();
     position.prepare_xa(7);
     let mut position = Position::read(Product::MySql, &position.offset()).unwrap();
@@ -33,7 +33,7 @@ proptest! {
     #![proptest_config(crate::seeded())]
 
     #[test]
-    fn an_offset_gives_its_position(pos: u64, step: u64, in_snapshot: bool, ids: Vec<u32>, is_xa_unknown: bool, server: Option<u64>, created: Option<u64>, file in "[a-z.0-9]{1,9}") {
+    fn offset_round_trips(pos: u64, step: u64, in_snapshot: bool, ids: Vec<u32>, is_xa_unknown: bool, server: Option<u64>, created: Option<u64>, file in "[a-z.0-9]{1,9}") {
         for (product, place) in [(Product::Postgres, Place::Lsn(pos)), (Product::MySql, Place::Binlog { server, file, created, pos })] {
             let tables = if in_snapshot { ids.clone() } else { Vec::new() };
             let xa_prepared = if is_xa_unknown { vec![pos, step] } else { Vec::new() };

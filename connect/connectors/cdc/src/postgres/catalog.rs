@@ -1,4 +1,4 @@
-//! What the catalog knows of a table. It is as of now, and a relation message may be older.
+//! Table metadata from the catalog, which may be newer than a relation message.
 
 use std::collections::HashMap;
 
@@ -9,10 +9,10 @@ use super::publication::Listed;
 use super::wire::Connection;
 use crate::error::Failure;
 
-/// What a relation message does not say.
+/// Metadata that a relation message lacks.
 #[derive(Debug, Default)]
 pub(super) struct Details {
-    /// By the columns' names.
+    /// Keyed by column name.
     pub(super) constraints: HashMap<String, Constraints>,
     pub(super) primary_key: Vec<String>,
     /// A column of the table's key that the server does not send.
@@ -35,7 +35,7 @@ pub(super) enum TypeEntry {
         modifier: i32,
     },
     Array(u32),
-    /// Its labels, with commas between them.
+    /// An enum and its comma-separated labels.
     Enum(String),
     Range,
     Other,
@@ -45,7 +45,7 @@ pub(super) fn number<T: std::str::FromStr>(text: &str) -> Result<T, Failure> {
     text.parse().map_err(|_| Failure::malformed("a number"))
 }
 
-/// What a relation message would say of the table now.
+/// Builds a relation message from the current catalog.
 pub(super) async fn relation(
     session: &mut Connection,
     table: &Listed,
@@ -108,8 +108,8 @@ pub(super) async fn details(
     Ok(details)
 }
 
-/// One that is generated, or not in the publication's list of columns. Through JSON, because not
-/// each release has such lists.
+/// Finds a key column that is generated or unpublished. Queries through JSON because older releases
+/// lack column lists.
 async fn unsent_key_column(
     session: &mut Connection,
     relation: &Relation,
@@ -128,11 +128,11 @@ async fn unsent_key_column(
     Ok(names.find(|name| !relation.has_column(name)))
 }
 
-/// A column's name, its number from 1 on, and its type.
+/// Column name, one-based number and type.
 type Column = (String, usize, u32);
 
-/// What the log calls a column that has been renamed since. Its place shows that, unless a column
-/// before it was dropped.
+/// Returns a renamed column's name in the log. Matches by position, unless an earlier column was
+/// dropped.
 fn earlier_name(
     relation: &Relation,
     all: &[Column],
@@ -146,7 +146,7 @@ fn earlier_name(
     is_renamed.then(|| logged.name.clone())
 }
 
-/// The types of the columns, and those that they are made of.
+/// Loads the column types and their component types.
 async fn types(
     session: &mut Connection,
     relation: &Relation,

@@ -1,5 +1,5 @@
-//! A publication that has to have the captured tables. The server sends no change from before a
-//! table was added, so the table gets a snapshot.
+//! Keeps a filtered publication up to date. Added tables are snapshotted, since the server sends
+//! none of their earlier changes.
 
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
@@ -12,7 +12,7 @@ use crate::error::{Failure, WORK_TIMEOUT, within};
 use crate::output::Output;
 use crate::settings::{Settings, SnapshotMode};
 
-/// Of one snapshot, because the offset of each row names them. The others come with the next one.
+/// Maximum tables per snapshot, because each row's offset lists them. The rest follow in the next.
 const MAX_ADDED: usize = 200;
 
 const TABLES_INTERVAL: Duration = Duration::from_secs(5);
@@ -27,7 +27,7 @@ pub(super) struct Published {
 }
 
 impl Published {
-    /// None is taken out: another connector may use the publication too.
+    /// Adds missing tables. Never removes any, since another connector may share the publication.
     pub(super) async fn add_missing(
         settings: &Settings,
         options: &Options,
@@ -36,7 +36,7 @@ impl Published {
     ) -> Result<Published, Failure> {
         let published = publication::published(settings, options, session).await?;
         let mut ids: HashSet<u32> = published.iter().map(|table| table.id).collect();
-        // As the publication has it, whatever the configuration says.
+        // Use the publication's setting, regardless of the configuration.
         let sql = format!(
             "SELECT to_jsonb(p) ->> 'pubviaroot' FROM pg_publication p WHERE pubname = {}",
             escape_literal(&options.publication)
@@ -47,7 +47,7 @@ impl Published {
         if !missing.is_empty() {
             if output.position().is_some() && settings.snapshot != SnapshotMode::NoData {
                 missing.truncate(MAX_ADDED);
-                // Once they are added, only the offset says that their rows are unread.
+                // Once they are added, only the offset records that they need a snapshot.
                 output.add_to_snapshot(missing.iter().map(|table| table.id));
                 output.store_position().await?;
             }
@@ -59,7 +59,7 @@ impl Published {
         Ok(Published { ids, via_root, next_look: Instant::now() + TABLES_INTERVAL })
     }
 
-    /// Looks only now and then, and less often where that takes long.
+    /// Checks periodically for an unpublished table, less often if the check is slow.
     pub(super) async fn lacks_table(
         &mut self,
         settings: &Settings,
@@ -74,8 +74,8 @@ impl Published {
         Ok(tables.iter().any(|table| !self.ids.contains(&table.id)))
     }
 
-    /// Before a snapshot. What an open transaction wrote before its table was added would be
-    /// neither in the snapshot nor sent.
+    /// Waits for open writers before a snapshot. Writes from before a table was added would
+    /// otherwise be missed.
     pub(super) async fn wait_for_writers(
         &self,
         options: &Options,
@@ -88,8 +88,7 @@ impl Published {
             Some(ids) => ids.iter().map(u32::to_string).collect(),
             None => self.ids.iter().map(u32::to_string).collect(),
         };
-        // A transaction loses its number when it is prepared, so all prepared ones are waited for,
-        // under the empty one.
+        // A prepared transaction loses its id, so wait for all of them under the empty id.
         let sql = format!(
             "SELECT DISTINCT CASE WHEN pid IS NOT NULL THEN virtualtransaction END FROM pg_locks
              WHERE mode = 'RowExclusiveLock' AND database = (SELECT oid FROM pg_database WHERE datname = current_database())

@@ -1,4 +1,4 @@
-//! Any bytes as a message of `pgoutput`, and as the text of a value.
+//! Fuzzes the `pgoutput` and text value parsers.
 
 use bytes::Bytes;
 

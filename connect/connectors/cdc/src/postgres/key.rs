@@ -1,5 +1,5 @@
-//! The key of a table. The log has at most the set of its columns, and the catalog may have changed
-//! since. So the key that a table's records last had is stored as an offset.
+//! Key selection. The log has at most the set of key columns and the catalog may have changed, so
+//! each table's last key is stored as an offset.
 
 #[cfg(test)]
 mod tests;
@@ -53,7 +53,7 @@ pub(super) fn choose_and_store(
     Ok(key)
 }
 
-/// The primary key if old rows have it, else the stored key, else the replica identity.
+/// Chooses the primary key if old rows include it, else the stored key, else the replica identity.
 fn choose(relation: &Relation, details: &mut Details, stored: &Stored) -> Vec<String> {
     let identity = relation.columns.iter().filter(|column| column.is_identity);
     let identity: Vec<String> = identity.map(|column| column.name.clone()).collect();

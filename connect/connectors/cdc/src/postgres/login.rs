@@ -1,4 +1,4 @@
-//! Connecting: TCP, TLS, and the password by SCRAM, MD5 or as it is.
+//! Connection setup: TCP, TLS, and SCRAM, MD5 or cleartext authentication.
 
 use std::io;
 use std::sync::Arc;
@@ -22,8 +22,8 @@ use crate::settings::Server;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 const KEEPALIVE: Duration = Duration::from_secs(30);
 
-/// How values are written; no limit on the time of a snapshot, also of those that only newer
-/// servers have; and an error where a policy would hide rows.
+/// Fixes value formats, disables all snapshot timeouts, and makes row security raise an error
+/// instead of hiding rows.
 const SETUP: &str = "SET DateStyle = ISO; SET IntervalStyle = iso_8601; SET TimeZone = 'UTC'; SET extra_float_digits = 3; \
     SET bytea_output = hex; SET lc_monetary = 'C'; SET search_path = pg_catalog; SET standard_conforming_strings = on; \
     SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0; SET row_security = off; \

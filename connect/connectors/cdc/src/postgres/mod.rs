@@ -1,7 +1,7 @@
 //! PostgreSQL: a replication slot with the plugin `pgoutput`.
 //!
 //! * `login`, `wire`: connections. One replicates, another runs queries. Both get values as text.
-//! * `publication`, `filtered`, `slot`: what the server keeps for the connector.
+//! * `publication`, `filtered`, `slot`: the connector's server-side objects.
 //! * `snapshot`, `stream`: rows and changes; `pgoutput`: the messages of changes.
 //! * `catalog`, `key`, `relation`, `types`, `text`: from tuples to rows.
 
@@ -33,7 +33,7 @@ use crate::output::Output;
 use crate::position::Place;
 use crate::settings::{Settings, SnapshotMode};
 
-/// From 1970 to 2000, where PostgreSQL's clock begins.
+/// PostgreSQL's epoch (2000-01-01) in Unix microseconds.
 const EPOCH_US: i64 = 946_684_800_000_000;
 
 pub(crate) async fn check(settings: &Settings, options: &Options) -> Result<(), Failure> {
@@ -61,7 +61,7 @@ pub(crate) async fn read(
 ) -> Result<(), Failure> {
     let mut session = login::connect(&settings.server, options, Purpose::Queries).await?;
     if settings.snapshot == SnapshotMode::InitialOnly {
-        // A slot that nobody reads would fill the server's disk.
+        // An unconsumed slot would fill the server's disk.
         output.start_at(Place::Lsn(slot::end_of_log(&mut session).await?));
         return snapshot::read(settings, options, &mut session, None, output).await;
     }
@@ -91,7 +91,7 @@ pub(crate) async fn read(
     stream::read(settings, options, session, replication, published, output).await
 }
 
-/// The place of the position.
+/// Returns the current LSN.
 fn lsn(output: &Output) -> u64 {
     match output.position().map(|position| &position.place) {
         Some(Place::Lsn(lsn)) => *lsn,

@@ -1,4 +1,4 @@
-//! The keys for PostgreSQL.
+//! PostgreSQL configuration keys.
 
 use connect_api::config::{ConfigKey, ConfigProblem};
 use connect_databases::keys::{Values, flag, text};

@@ -20,14 +20,14 @@ pub(super) struct Attribute {
     pub(super) name: String,
     pub(super) type_id: u32,
     pub(super) modifier: i32,
-    /// Whether an old row has it.
+    /// Whether the column is part of the replica identity.
     pub(super) is_identity: bool,
 }
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Datum {
     Null,
-    /// A large value that an update has not changed.
+    /// An unchanged TOAST value.
     Unchanged,
     Text(Bytes),
 }
@@ -42,7 +42,7 @@ pub(super) enum Message {
     Commit {
         end_lsn: u64,
     },
-    /// The transaction has come by replication from elsewhere.
+    /// The transaction was replicated from another server.
     Origin {
         lsn: u64,
         name: String,

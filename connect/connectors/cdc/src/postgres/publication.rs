@@ -1,4 +1,4 @@
-//! The publication, which says which tables' changes the server sends.
+//! The publication, which selects the tables to replicate.
 
 use postgres_protocol::escape::{escape_identifier, escape_literal};
 
@@ -15,7 +15,7 @@ pub(super) struct Listed {
     pub(super) id: u32,
     pub(super) name: TableName,
     pub(super) is_partitioned: bool,
-    /// The publication's condition for rows; empty for all.
+    /// Row filter. Empty for all rows.
     pub(super) condition: String,
     /// The publication's columns; none for all.
     pub(super) columns: Option<Vec<String>>,
@@ -30,7 +30,7 @@ impl Listed {
         )
     }
 
-    /// For `FROM`: without the tables that inherit from it, which have topics of their own.
+    /// Returns a `FROM` item that excludes child tables, which have separate topics.
     pub(super) fn alone(&self) -> String {
         format!("{}{}", if self.is_partitioned { "" } else { "ONLY " }, self.quoted())
     }
@@ -40,7 +40,7 @@ const TABLES: &str =
     "SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', p ->> 'rowfilter', p -> 'attnames'
     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace";
 
-/// The captured tables of the publication.
+/// Lists the captured tables in the publication.
 pub(super) async fn published(
     settings: &Settings,
     options: &Options,
@@ -53,7 +53,7 @@ pub(super) async fn published(
     captured(settings, session, sql).await
 }
 
-/// The captured tables of the database: with `via_root` the partitioned ones, else their
+/// Lists all captured tables. With `via_root`, lists partitioned tables instead of their
 /// partitions.
 pub(super) async fn all(
     settings: &Settings,
@@ -95,8 +95,8 @@ async fn captured(
     Ok(tables)
 }
 
-/// Comes before the slot is made, because the server looks the publication up as it was at each
-/// change. True if the connector has to add tables to it.
+/// Ensures that the publication exists. Must precede slot creation, since the server resolves it as
+/// of each change. Returns whether the connector must add tables.
 pub(super) async fn ensure(
     settings: &Settings,
     options: &Options,
@@ -130,9 +130,8 @@ pub(super) async fn ensure(
     Ok(is_filtered)
 }
 
-/// Sets an option to the value that it has. After a transaction that was open while its table was
-/// added, older servers go on taking the table for one that is not published, until the publication
-/// changes again.
+/// Makes a no-op change to the publication. Until then, older servers treat a table as unpublished
+/// if it was added during an open transaction.
 pub(super) async fn touch(options: &Options, session: &mut Connection) -> Result<(), Failure> {
     let sql = format!(
         "SELECT format('ALTER PUBLICATION %I SET (publish = %L)', pubname, concat_ws(',', CASE WHEN pubinsert THEN 'insert' END,

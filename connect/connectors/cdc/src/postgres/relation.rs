@@ -1,4 +1,4 @@
-//! A captured table: from its tuples to rows and changes.
+//! Converts a captured table's tuples to rows and changes.
 
 use std::sync::Arc;
 
@@ -18,14 +18,14 @@ use crate::table::{Column, Definition, Table};
 #[derive(Debug)]
 pub(super) struct Captured {
     pub(super) table: Arc<Table>,
-    /// None for a column that no record has.
+    /// `None` for excluded columns.
     readers: Vec<Option<Reader>>,
 }
 
 #[derive(Debug)]
 struct Reader {
     decoder: Decoder,
-    /// Unless old rows have the column: what stands for it there.
+    /// Placeholder, if old rows lack the column.
     blank: Option<Value>,
     placeholder: Value,
 }

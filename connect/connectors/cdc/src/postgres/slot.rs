@@ -1,4 +1,4 @@
-//! The replication slot, for which the server keeps its log.
+//! The replication slot, which makes the server retain WAL.
 
 use super::Options;
 use super::wire::Connection;
@@ -9,15 +9,15 @@ use crate::task::Shared;
 struct Slot {
     confirmed: u64,
     is_active: bool,
-    /// The server has removed log that the slot needs.
+    /// Whether the server has removed WAL that the slot needs.
     is_lost: bool,
 }
 
 #[derive(Debug)]
 pub(super) struct Start {
     pub(super) lsn: u64,
-    /// Of a new slot: the name of the snapshot that has exactly the transactions before `lsn`. It
-    /// lasts until the replicating connection gets its next command.
+    /// A new slot's exported snapshot, consistent with `lsn`. Valid until the next command on the
+    /// replication connection.
     pub(super) snapshot: Option<String>,
 }
 
@@ -38,7 +38,7 @@ pub(super) async fn end_of_log(session: &mut Connection) -> Result<u64, Failure>
 
 async fn find(options: &Options, session: &mut Connection) -> Result<Option<Slot>, Failure> {
     let name = &options.slot;
-    // Through JSON, because not each release has each column.
+    // Query through JSON because the columns vary between releases.
     let sql = format!(
         "SELECT confirmed_flush_lsn, active, plugin = 'pgoutput' AND database = current_database(), to_jsonb(s) ->> 'wal_status'
          FROM pg_replication_slots s WHERE slot_name = '{name}'"
@@ -91,8 +91,8 @@ pub(super) async fn find_or_create(
     Ok(Start { lsn: read_lsn(&lsn)?, snapshot: Some(snapshot) })
 }
 
-/// Checks that the slot has all changes from `lsn` on: the server would pass over missing ones in
-/// silence. Gives what is confirmed.
+/// Checks that the slot has all changes from `lsn`, since the server silently skips missing ones.
+/// Returns the confirmed LSN.
 pub(super) async fn check(
     options: &Options,
     session: &mut Connection,

@@ -1,5 +1,5 @@
-//! Reads the tables in one transaction. Its locks keep out `ALTER TABLE` and `TRUNCATE`, and no
-//! change of rows.
+//! Reads the tables in one transaction. Its locks block `ALTER TABLE` and `TRUNCATE`, but not
+//! writes.
 
 use connect_api::Value;
 use postgres_protocol::escape::{escape_identifier, escape_literal};
@@ -81,7 +81,7 @@ async fn read_table(
     let key = key::choose_and_store(&relation, &mut details, snapshot.output())?;
     snapshot.output().hand_over_if_full().await;
     let mut captured = Captured::new(settings, options, &relation, &details, key)?;
-    // The user may have no right to read the other columns.
+    // The user may lack permission on the other columns.
     let selected = relation.columns.iter().enumerate().map(|(index, column)| {
         if captured.table.needs(index) {
             escape_identifier(&column.name)

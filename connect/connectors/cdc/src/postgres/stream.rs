@@ -1,4 +1,4 @@
-//! Reads the slot, and confirms to the server what the worker has committed.
+//! Streams from the slot and confirms committed offsets to the server.
 
 mod status;
 mod transactions;
@@ -17,23 +17,23 @@ use crate::error::{ANSWER_TIMEOUT, Failure, WORK_TIMEOUT, no_answer};
 use crate::output::Output;
 use crate::settings::Settings;
 
-/// A server that has been silent for so long is asked for an answer.
+/// Idle time after which the server is pinged.
 const PING: Duration = Duration::from_secs(10);
 
-/// The server writes each row by itself. After a read of less than this, the next one waits for
-/// [`LINGER`] and gets many.
+/// The server writes rows individually. After a read smaller than this, wait for [`LINGER`] to
+/// batch them.
 const SMALL_READ: usize = 32 << 10;
 const LINGER: Duration = Duration::from_millis(2);
 
 struct Stream<'a> {
     replication: Connection,
     transactions: Transactions<'a>,
-    /// The last place that the server has named.
+    /// Last LSN reported by the server.
     received: u64,
     confirmed: u64,
 }
 
-/// Ends without a failure when a table is to be added to the publication.
+/// Streams changes. Returns `Ok` when a table must be added to the publication.
 pub(super) async fn read(
     settings: &Settings,
     options: &Options,
@@ -47,15 +47,15 @@ pub(super) async fn read(
         (super::lsn(output), escape_identifier(&options.publication).replace('\'', "''"));
     let (name, from) = (&options.slot, slot::write_lsn(start));
     replication.run(&format!("START_REPLICATION SLOT \"{name}\" LOGICAL {from} (proto_version '1', publication_names '{publication}')")).await?;
-    // Once more, now that nobody else can move the slot.
+    // Check again now that this connection holds the slot.
     let confirmed = slot::check(options, &mut session, start).await?;
     output.shared().set_note(None);
     let transactions = Transactions::new(settings, options, session, published);
     Stream { replication, transactions, received: 0, confirmed }.run(longest_silence, output).await
 }
 
-/// While the server passes over a large transaction, it answers only as often as its own timeout
-/// demands.
+/// Returns the idle timeout. While skipping a large transaction, the server responds only as its
+/// timeout requires.
 async fn longest_silence(session: &mut Connection) -> Result<Duration, Failure> {
     let ms =
         session.value("SELECT setting FROM pg_settings WHERE name = 'wal_sender_timeout'").await?;
@@ -125,8 +125,8 @@ impl Stream<'_> {
         } else {
             self.transactions.all_sent_before(lsn, output);
             if body.0.last() == Some(&1) {
-                // A server that shuts down waits until all that it has sent is confirmed or, if the
-                // answer confirms nothing, received.
+                // At shutdown the server waits until all sent data is confirmed, or just received
+                // if the reply confirms nothing.
                 self.send_status(0, false).await?;
             }
         }

@@ -1,4 +1,4 @@
-//! How PostgreSQL writes values.
+//! Parsing of PostgreSQL's text formats.
 
 #[cfg(test)]
 mod tests;
@@ -19,7 +19,7 @@ pub(super) fn unhex(digits: &[u8]) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-/// The number that `101` writes, with the lowest byte first and no zeros at the end.
+/// Parses a bit string such as `101` into little-endian bytes without trailing zeros.
 pub(super) fn bits(text: &str) -> Vec<u8> {
     let bytes = text.trim_start_matches('0').as_bytes().rchunks(8);
     bytes.map(|bits| bits.iter().fold(0, |byte, bit| byte << 1 | bit & 1)).collect()
@@ -44,7 +44,7 @@ fn item(rest: &mut &str) -> Option<Option<String>> {
     Some(Some(text))
 }
 
-/// The items of `{1,NULL,"a b"}`. Those of several dimensions come one after the other.
+/// Parses an array such as `{1,NULL,"a b"}`, flattening multiple dimensions.
 pub(super) fn array(text: &str) -> Option<Vec<Option<String>>> {
     // Bounds such as `[0:2]=` may come first.
     let (mut rest, mut items) = (&text[text.find('{')?..], Vec::new());
@@ -57,7 +57,7 @@ pub(super) fn array(text: &str) -> Option<Vec<Option<String>>> {
     }
 }
 
-/// The pairs of `"a"=>"1", "b"=>NULL`.
+/// Parses an hstore such as `"a"=>"1", "b"=>NULL`.
 pub(super) fn hstore(mut rest: &str) -> Option<Vec<(String, Option<String>)>> {
     let mut pairs = Vec::new();
     while !rest.is_empty() {
@@ -69,7 +69,7 @@ pub(super) fn hstore(mut rest: &str) -> Option<Vec<(String, Option<String>)>> {
     Some(pairs)
 }
 
-/// From `12:00:00.5+02:30` to `09:30:00.5Z`.
+/// Converts `12:00:00.5+02:30` to `09:30:00.5Z`.
 pub(super) fn time_in_utc(text: &str) -> Option<String> {
     let (time, zone) = text.split_at(text.find(['+', '-'])?);
     let zeros = ":00".repeat(2usize.checked_sub(zone.matches(':').count())?);
@@ -77,8 +77,7 @@ pub(super) fn time_in_utc(text: &str) -> Option<String> {
     Some(format!("{}Z", civil(read_time(time)?.checked_sub(zone_us)?.rem_euclid(DAY_US))?.time()))
 }
 
-/// The text of the value of an expression such as `7` or `'it''s'::text`; none unless it is a
-/// constant.
+/// Returns the value of a constant expression such as `7` or `'it''s'::text`.
 pub(super) fn constant(expression: &str) -> Option<String> {
     let Some(quoted) = expression.strip_prefix('\'') else {
         let is_constant =

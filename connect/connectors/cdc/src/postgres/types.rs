@@ -25,7 +25,7 @@ fn plain(type_: Type, decoder: Decoder) -> Mapped {
 }
 
 impl Mapper<'_> {
-    /// None for a type that is left out.
+    /// Maps a type. Returns `None` if it is omitted.
     pub(super) fn map(&self, id: u32, modifier: i32, is_required: bool) -> Option<Mapped> {
         let unknown = || (self.modes.binary.schema(), Decoder::Unknown(self.modes.binary));
         self.known(id, modifier, is_required)

@@ -12,7 +12,7 @@ use crate::error::{ANSWER_TIMEOUT, Failure, within};
 
 /// The tag and the length.
 const HEADER: usize = 5;
-/// The server builds no longer one.
+/// The server's maximum message size.
 const MAX_MESSAGE: usize = 1 << 30;
 const BUFFER: usize = 256 << 10;
 const MIN_READ: usize = 16 << 10;
@@ -41,12 +41,12 @@ impl Connection {
         within(ANSWER_TIMEOUT, self.socket.flush()).await
     }
 
-    /// Of the first message in the input, with its header.
+    /// Returns the length of the next message, including its header.
     fn next_length(&self) -> Option<usize> {
         Some(1 + self.input.get(1..HEADER)?.get_u32() as usize)
     }
 
-    /// Reads from the socket, and gives the number of bytes. It may be dropped.
+    /// Reads from the socket and returns the byte count. Cancel safe.
     pub(super) async fn fill(&mut self) -> Result<usize, Failure> {
         let missing = self.next_length().unwrap_or(0).saturating_sub(self.input.len());
         if self.input.capacity() - self.input.len() < missing.max(MIN_READ) {
@@ -58,7 +58,7 @@ impl Connection {
         }
     }
 
-    /// The tag and body of the next message that has arrived. An error of the server is a failure.
+    /// Returns the next buffered message's tag and body. Server errors become failures.
     pub(super) fn buffered(&mut self) -> Result<Option<(u8, Cursor)>, Failure> {
         let Some(length) = self.next_length() else { return Ok(None) };
         if !(HEADER..=MAX_MESSAGE).contains(&length) {
@@ -88,7 +88,7 @@ impl Connection {
         self.send(|out| frontend::query(sql, out)).await
     }
 
-    /// None after the last row of a query.
+    /// Returns the next row, or `None` after the last.
     pub(super) async fn next_row(&mut self, timeout: Duration) -> Result<Option<Cursor>, Failure> {
         loop {
             match self.next(timeout).await? {
@@ -100,7 +100,7 @@ impl Connection {
         }
     }
 
-    /// Rows of `N` columns, with empty text for null.
+    /// Returns rows of `N` columns, with null as an empty string.
     pub(super) async fn rows_within<const N: usize>(
         &mut self,
         sql: &str,
@@ -134,7 +134,7 @@ impl Connection {
     }
 }
 
-/// The next value of a row; none for null.
+/// Reads a row's next value, or `None` for null.
 pub(super) fn cell(row: &mut Cursor) -> Result<Option<Bytes>, Failure> {
     match row.big(4) {
         Some(0xffff_ffff) => Ok(None),

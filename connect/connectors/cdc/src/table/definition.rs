@@ -1,4 +1,4 @@
-//! What a database says of a table.
+//! Table definitions as reported by a database.
 
 use std::collections::HashSet;
 
@@ -11,10 +11,10 @@ use crate::settings::Settings;
 #[derive(Clone, Debug)]
 pub(crate) struct Column {
     pub(crate) name: String,
-    /// None for a type that is left out.
+    /// `None` for an omitted type.
     pub(crate) schema: Option<SchemaBuilder>,
     pub(crate) is_required: bool,
-    /// Shown only for a required column: converters put a default in the place of null.
+    /// Exposed only for required columns, because converters replace null with the default.
     pub(crate) default: Option<Value>,
 }
 
@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn columns_that_get_the_same_name_are_refused() {
+    fn rejects_colliding_column_names() {
         let table = TableName { namespace: "shop".into(), name: "t".into() };
         let row = |names: [&str; 2]| {
             let with = |row: SchemaBuilder, name| row.field(adjusted(name, true), Schema::string());

@@ -1,5 +1,5 @@
-//! Null in a required column. The log may be older than a `NOT NULL`, and some values, such as a
-//! decimal `NaN`, have no other form.
+//! Nulls in required columns. The log may predate a `NOT NULL`, and values such as a decimal `NaN`
+//! map to null.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! `ExtractNewRecordState`: the row in the place of its envelope.
+//! `ExtractNewRecordState`: replaces the envelope with its row.
 
 mod added;
 mod keys;
@@ -47,8 +47,7 @@ struct Unwrap {
     headers: Vec<Added>,
     topic_field: Option<String>,
     replaces_null: bool,
-    /// By the name of an envelope's schema: that schema, and the one of its rows with the added
-    /// fields.
+    /// Cache of envelope and output schemas, by envelope schema name.
     schemas: Mutex<HashMap<String, (Schema, Schema)>>,
 }
 

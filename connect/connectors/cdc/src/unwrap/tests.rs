@@ -2,7 +2,7 @@ use super::*;
 use crate::output::Change;
 use crate::tests::{config, deliver, row};
 
-/// What an insert, a delete, its tombstone and a truncate become.
+/// Transforms an insert, a delete, its tombstone and a truncate.
 fn unwrapped(pairs: &str) -> Vec<ConnectRecord> {
     let unwrap = UnwrapPlugin.make(&config(pairs)).unwrap();
     let records = deliver(
@@ -19,7 +19,7 @@ fn field(record: &ConnectRecord, name: &str) -> Option<Value> {
 }
 
 #[test]
-fn each_mode_says_what_a_delete_becomes() {
+fn handles_deletes_according_to_mode() {
     let (plain, kept, deleted) =
         (Some(Value::Null), Some(Value::string("false")), Some(Value::string("true")));
     for (pairs, expected) in [
@@ -51,7 +51,7 @@ fn fields_of_the_envelope_are_added_and_a_field_names_the_topic() {
 }
 
 #[test]
-fn other_records_pass_as_they_are() {
+fn passes_other_records_unchanged() {
     let record = ConnectRecord {
         value: SchemaAndValue::new(Schema::int32(), Value::Int32(1)),
         ..Default::default()

@@ -1,7 +1,7 @@
 //! Change data capture against PostgreSQL, MariaDB and MySQL, which the tests start.
 //! `cargo xtask connectors cdc::` runs them.
 
-/// Makes a test for each engine of each of these functions.
+/// Generates a test per engine for each function.
 macro_rules! on {
     ($engines:tt: $($test:ident),+) => { $(on!(@one $test $engines);)+ };
     (@one $test:ident [$($name:ident = $engine:ident),+]) => {

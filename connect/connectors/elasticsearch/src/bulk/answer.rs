@@ -1,4 +1,4 @@
-//! What the servers answer, and what follows from it for a whole request.
+//! Parsing and classification of bulk responses.
 
 use std::fmt;
 
@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use super::verdict::ItemAnswer;
 
-/// Of a reason, which may quote a whole document.
+/// Length limit of a reason, which may quote a whole document.
 const MAX_REASON_BYTES: usize = 400;
 
 #[derive(Debug)]
@@ -15,13 +15,13 @@ pub(crate) struct Answer {
     pub(crate) body: Vec<u8>,
 }
 
-/// An error as the servers write it.
+/// An error object in a response.
 #[derive(Debug, Default, Deserialize)]
 pub(crate) struct Cause {
     #[serde(rename = "type", default)]
     pub(crate) type_: String,
     pub(super) reason: Option<String>,
-    /// Of a data stream, the backing index.
+    /// For a data stream, the backing index.
     pub(crate) index: Option<String>,
     caused_by: Option<Box<Cause>>,
 }
@@ -34,14 +34,14 @@ pub(crate) enum Operation {
     Delete,
 }
 
-/// What became of a request.
+/// Outcome of a bulk request.
 #[derive(Debug)]
 pub(crate) enum Outcome {
-    /// In the order of the request.
+    /// Per-item results in request order.
     Items(Vec<ItemAnswer>),
     /// No record is at fault, and any may have been written.
     Failed(String),
-    /// Nothing was written; a smaller request may fare better later.
+    /// Nothing was written. A smaller request may succeed later.
     Overloaded(String),
     TooLarge(String),
     /// The server cannot parse the request, and has written nothing. Only an upsert can be at
@@ -50,7 +50,7 @@ pub(crate) enum Outcome {
 }
 
 impl Answer {
-    /// None for the page of a proxy.
+    /// Returns the server's error, or `None` for a proxy's error page.
     pub(crate) fn cause(&self) -> Option<Cause> {
         #[derive(Deserialize)]
         struct Failure {
@@ -59,7 +59,7 @@ impl Answer {
         serde_json::from_slice(&self.body).ok().map(|failure: Failure| failure.error)
     }
 
-    /// Of a bulk request with so many records.
+    /// Classifies the response to a bulk request of `records` records.
     pub(crate) fn outcome(&self, records: usize) -> Outcome {
         match self.status {
             200 => match self.items() {
@@ -108,7 +108,7 @@ pub(super) fn describe(
 ) -> fmt::Result {
     write!(f, "the server returned {status}")?;
     match (status, cause) {
-        // Its reason may quote what was sent to log in.
+        // The reason may quote the credentials.
         (401, _) => f.write_str(": it does not accept the user, the password or the API key"),
         (_, Some(cause)) => write!(f, ": {cause}"),
         (_, None) => Ok(()),

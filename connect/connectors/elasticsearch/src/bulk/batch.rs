@@ -1,21 +1,20 @@
-//! The body of a bulk request, and the records that it was made of.
+//! A bulk request body and its source records.
 
 use bytes::Bytes;
 
 use super::answer::Operation;
 use crate::rejected::Origin;
 
-/// One write.
 #[derive(Debug)]
 pub(crate) struct Item {
-    /// None when its partition was given up while it was in flight.
+    /// `None` if the partition was revoked while the write was in flight.
     pub(super) origin: Option<Origin>,
     pub(super) operation: Operation,
     /// A hash of index and id; none where no other record has this id.
     pub(super) document: Option<u64>,
     /// Whether its version is its offset.
     pub(super) is_by_offset: bool,
-    /// Of its lines in the body.
+    /// Length of its lines in the body.
     pub(super) length: usize,
 }
 
@@ -34,9 +33,9 @@ impl Item {
 pub(crate) struct Request {
     pub(crate) body: Bytes,
     pub(crate) records: usize,
-    /// Which URL, counted round the list.
+    /// Index of the URL, modulo the list length.
     pub(crate) server: usize,
-    /// Of the requests just before it.
+    /// Number of consecutive preceding failures.
     pub(crate) failures: u32,
 }
 
@@ -45,12 +44,12 @@ pub(crate) struct Request {
 pub(super) struct Batch<Body = Bytes> {
     pub(super) body: Body,
     pub(super) items: Vec<Item>,
-    /// Of the records as Kafka has them, which are kept for dead letters.
+    /// Size of the raw records kept for dead letters.
     raw_bytes: usize,
 }
 
 impl Batch<Vec<u8>> {
-    /// Its lines are at the end of the body already.
+    /// Adds an item whose lines were already appended to the body.
     pub(super) fn push(&mut self, item: Item) {
         self.raw_bytes += item.origin.as_ref().map_or(0, Origin::bytes);
         self.items.push(item);
@@ -70,8 +69,7 @@ impl<Body: AsRef<[u8]>> Batch<Body> {
 }
 
 impl Batch {
-    /// The items that `keep` gives back, in their order, but for those without an origin; none if
-    /// there are none.
+    /// Retains, in order, the items that have an origin and that `keep` returns. `None` if empty.
     pub(super) fn filter(self, mut keep: impl FnMut(Item) -> Option<Item>) -> Option<Batch> {
         let (mut kept, mut at) = (Batch::<Vec<u8>>::default(), 0);
         for item in self.items {
@@ -85,7 +83,6 @@ impl Batch {
         (!kept.items.is_empty()).then(|| kept.seal())
     }
 
-    /// Takes the second half away.
     pub(super) fn split_off_half(&mut self) -> Batch {
         let items = self.items.split_off(self.items.len() / 2);
         let body = self.body.split_off(self.items.iter().map(|item| item.length).sum());

@@ -1,8 +1,7 @@
-//! Writes whose offset is lower than their document's version, until it is known whether they only
-//! came again. It does no I/O.
+//! Holds version conflicts until it is known whether they are redeliveries. No I/O.
 //!
-//! If one came again, the record that made the version follows in its partition. So it is lost if
-//! the partition ends before that version, or has no further record of the document up to its end.
+//! After a redelivery, the record that set the version follows in the partition. A write is thus
+//! lost if the partition ends before that version or has no later record for the document.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -10,24 +9,24 @@ use connect_api::{SinkOffsets, TopicPartition};
 
 use crate::rejected::{Kind, Origin, Rejected};
 
-/// What a conflict takes beside its record's bytes.
+/// Memory overhead per conflict, excluding the record.
 const CONFLICT_BYTES: usize = 512;
 
 #[derive(Debug)]
 struct Conflict {
     origin: Origin,
-    /// The document's.
+    /// The document's current version.
     version: i64,
     /// The partition's end offset, at some time after the document got that version.
     end: Option<i64>,
 }
 
-/// Records that the server has not taken. They hold their offsets back.
+/// Conflicting records, which hold back offset commits.
 #[derive(Debug)]
 pub(crate) struct Conflicts {
     /// By partition and document.
     held: BTreeMap<TopicPartition, HashMap<u64, Conflict>>,
-    /// By partition, the first offset for which there was no room.
+    /// Per partition, the first offset that exceeded the memory limit.
     unchecked: SinkOffsets,
     bytes: usize,
     max_bytes: usize,
@@ -44,9 +43,9 @@ impl Conflicts {
         Conflicts { held: BTreeMap::new(), unchecked: SinkOffsets::new(), bytes: 0, max_bytes }
     }
 
-    /// Gives the record back if there is no room.
+    /// Holds a conflict. Returns the record if the memory limit is reached.
     pub(super) fn hold(&mut self, origin: Origin, document: u64, version: i64) -> Option<Origin> {
-        // Or a key that is written all the time would never have an end to compare with.
+        // Otherwise a constantly updated key would never get an end offset to compare with.
         let before = self.held.get(&origin.partition).and_then(|held| held.get(&document));
         let end = before.filter(|before| before.version == version).and_then(|before| before.end);
         self.forget(&origin.partition, document);
@@ -61,7 +60,7 @@ impl Conflicts {
         None
     }
 
-    /// A later record of the partition has taken the place of this document's.
+    /// Drops a document's conflict after a later record supersedes it.
     pub(super) fn forget(&mut self, partition: &TopicPartition, document: u64) {
         let Some(held) = self.held.get_mut(partition) else { return };
         self.bytes -= held.remove(&document).map_or(0, |conflict| conflict.bytes());
@@ -76,7 +75,7 @@ impl Conflicts {
         lacking.map(|(partition, _)| partition.clone()).collect()
     }
 
-    /// They must have been read after the last conflict.
+    /// Sets the end offsets, which must have been read after the last conflict.
     pub(crate) fn set_ends(&mut self, ends: &SinkOffsets) {
         for (partition, held) in &mut self.held {
             let end = ends.get(partition).copied();
@@ -84,8 +83,8 @@ impl Conflicts {
         }
     }
 
-    /// Those that did not come again. The server has answered all writes before the offsets of
-    /// `answered`.
+    /// Takes the conflicts that are not redeliveries. All writes before `answered` must be
+    /// complete.
     pub(super) fn take_lost(&mut self, answered: &SinkOffsets) -> Vec<Rejected> {
         let mut lost = self.take(|conflict| {
             let answered = answered.get(&conflict.origin.partition);
@@ -101,8 +100,8 @@ impl Conflicts {
         lost.into_iter().map(rejected).collect()
     }
 
-    /// Records for which there was no room hold their offsets back until no conflict waits. If one
-    /// of those stops the task, they are likely to be lost too, and must come again.
+    /// Holds back unchecked records while any conflict is pending. If that conflict fails the task,
+    /// they are probably lost too and must be redelivered.
     pub(crate) fn hold_back_unchecked(&mut self, offsets: &mut SinkOffsets) {
         if self.held.is_empty() {
             self.unchecked.clear();

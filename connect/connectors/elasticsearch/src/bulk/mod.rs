@@ -1,5 +1,4 @@
-//! Writes on their way to the servers: spread over lanes by their documents, with one request of
-//! each lane in flight.
+//! Pending writes, sharded into lanes by document, with one request in flight per lane.
 
 mod answer;
 mod batch;
@@ -28,7 +27,7 @@ use unwritten::Unwritten;
 
 use crate::http::Servers;
 
-/// How often a task without new records looks for answers.
+/// Interval at which an idle task polls for responses.
 const LOOK_INTERVAL: Duration = Duration::from_millis(10);
 
 #[derive(Clone, Copy, Debug)]
@@ -37,7 +36,7 @@ pub(crate) struct Limits {
     pub(crate) request_records: usize,
     pub(crate) request_bytes: usize,
     pub(crate) held_records: usize,
-    /// Of records that may only have come again.
+    /// Memory limit for conflicts that may be redeliveries.
     pub(crate) conflict_bytes: usize,
     pub(crate) linger: Duration,
     pub(crate) backoff: Duration,
@@ -47,10 +46,10 @@ pub(crate) struct Bulk {
     servers: Arc<Servers>,
     limits: Limits,
     lanes: Vec<Lane>,
-    /// The lane of writes that need no order.
+    /// Current lane for unordered writes.
     turn: usize,
     in_flight: JoinSet<(usize, Outcome)>,
-    /// When answers were last taken.
+    /// Time of the last poll for responses.
     looked_at: Instant,
     pub(crate) unwritten: Unwritten,
 }
@@ -63,7 +62,7 @@ impl Bulk {
         Bulk { servers, limits, lanes, turn: 0, in_flight, looked_at, unwritten }
     }
 
-    /// Writes that need no order go to another lane from now on.
+    /// Switches unordered writes to the next lane.
     pub(crate) fn next_turn(&mut self) {
         self.turn = (self.turn + 1) % self.lanes.len();
     }
@@ -79,7 +78,6 @@ impl Bulk {
         self.lanes[lane].add(item, now, write)
     }
 
-    /// Begins the requests that are due.
     pub(crate) fn send(&mut self, may_linger: bool) {
         let now = Instant::now();
         for (number, lane) in self.lanes.iter_mut().enumerate() {
@@ -89,7 +87,7 @@ impl Bulk {
         }
     }
 
-    /// Takes the answers that have come.
+    /// Handles the responses that have arrived.
     pub(crate) fn collect(&mut self) -> Result<(), ConnectError> {
         self.looked_at = Instant::now();
         while let Some(ended) = self.in_flight.try_join_next() {
@@ -98,7 +96,7 @@ impl Bulk {
         Ok(())
     }
 
-    /// Waits for an answer, for the time of a retry, or until the deadline.
+    /// Waits for a response, a due retry or `deadline`.
     pub(crate) async fn wait(&mut self, deadline: Instant) -> Result<(), ConnectError> {
         let now = Instant::now();
         let until =
@@ -126,7 +124,7 @@ impl Bulk {
         self.lanes.iter().all(|lane| lane.held().0 == 0)
     }
 
-    /// For so many more records. The bytes may be those of two requests for each lane.
+    /// Returns whether `more` records fit. The byte limit is two requests per lane.
     pub(crate) fn has_capacity(&self, more: usize) -> bool {
         let held = self.lanes.iter().map(Lane::held);
         let (records, bytes) = held.fold((0, 0), |sum, lane| (sum.0 + lane.0, sum.1 + lane.1));
@@ -136,13 +134,13 @@ impl Bulk {
             || (records + more <= held_records && bytes < 2 * lanes * request_bytes)
     }
 
-    /// Why a lane has written nothing for at least this long.
+    /// Returns the error of a lane that has been failing for at least `lasting`.
     pub(crate) fn trouble(&self, lasting: Duration) -> Option<&str> {
         let mut troubles = self.lanes.iter().filter_map(|lane| lane.trouble.as_ref());
         troubles.find(|trouble| trouble.since.elapsed() >= lasting).map(|trouble| &*trouble.why)
     }
 
-    /// Each offset of `put`, or that of its partition's first record that is still in a lane.
+    /// Caps each offset in `put` at the partition's first pending record.
     pub(crate) fn answered_offsets(&self, put: &SinkOffsets) -> SinkOffsets {
         unwritten::before(put, self.lanes.iter().flat_map(Lane::unwritten))
     }

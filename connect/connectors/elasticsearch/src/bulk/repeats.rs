@@ -1,5 +1,4 @@
-//! Conflicts in a data stream, or of versions from a header: if the server has the very document,
-//! the record only came again.
+//! Detects redeliveries for data streams and header versions by comparing the stored document.
 
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
@@ -12,7 +11,7 @@ use crate::http::Servers;
 /// A write that has had a conflict.
 #[derive(Debug, PartialEq)]
 pub(super) struct Wanted<'a> {
-    /// In the request.
+    /// Index in the request.
     pub(super) place: usize,
     /// Its index and id.
     pub(super) address: Json,
@@ -32,7 +31,7 @@ struct Stored {
     source: Option<Text>,
 }
 
-/// JSON in one form. As trees, the documents of a request would take many times their size.
+/// Canonical JSON text, which takes far less memory than a parsed tree.
 #[derive(Deserialize, PartialEq)]
 #[serde(from = "Json")]
 struct Text(String);
@@ -43,8 +42,7 @@ impl From<Json> for Text {
     }
 }
 
-/// Sends a request. A write that only came again counts as written; if the server does not show its
-/// document, it stays a conflict.
+/// Sends a request. A conflict counts as written only if the server returns a matching document.
 pub(super) async fn send(servers: &Servers, request: Request) -> Outcome {
     let (body, records) = (request.body.clone(), request.records);
     let answer = servers.bulk(request).await;
@@ -65,7 +63,8 @@ pub(super) async fn send(servers: &Servers, request: Request) -> Outcome {
     outcome
 }
 
-/// Not those with an offset as their version: their partitions show whether they came again.
+/// Returns the conflicts to look up. Offset-versioned ones are resolved from their partitions
+/// instead.
 pub(super) fn wanted<'a>(body: &'a [u8], answers: &[ItemAnswer]) -> Vec<Wanted<'a>> {
     let mut lines = body.split(|byte| *byte == b'\n');
     let wanted = answers.iter().enumerate().filter_map(|(place, answer)| {
@@ -84,7 +83,7 @@ pub(super) fn wanted<'a>(body: &'a [u8], answers: &[ItemAnswer]) -> Vec<Wanted<'
     wanted.collect()
 }
 
-/// The places of the writes whose documents are as they would leave them.
+/// Returns the indexes of the writes that match the stored documents.
 pub(super) fn repeated(wanted: &[Wanted], answer: &[u8]) -> Vec<usize> {
     let found = serde_json::from_slice(answer).ok();
     let found = found.filter(|found: &Found| found.docs.len() == wanted.len());

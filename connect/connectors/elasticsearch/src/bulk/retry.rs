@@ -1,4 +1,4 @@
-//! Which writes of a request are sent again, and what becomes of the others.
+//! Selection of the writes to retry.
 
 use std::collections::{HashMap, HashSet};
 
@@ -8,10 +8,10 @@ use super::unwritten::Unwritten;
 use super::verdict::{ItemAnswer, Verdict};
 use crate::rejected::Kind;
 
-/// Gives those writes and the first reason.
+/// Returns the writes to retry and the first failure reason.
 ///
-/// The server may put off one write of a document and take the next. Then both are sent again, so
-/// that the later one comes last.
+/// If one write of a document must be retried and the next succeeded, both are resent to preserve
+/// order.
 pub(super) fn sort_out(
     batch: Batch,
     answers: Vec<ItemAnswer>,
@@ -44,7 +44,7 @@ pub(super) fn sort_out(
     again.zip(first_reason)
 }
 
-/// By document, the place of its last write that the server has taken. Only conflicts need it.
+/// Returns the index of each document's last successful write. Needed only for conflicts.
 fn last_written(items: &[Item], answers: &[ItemAnswer]) -> HashMap<u64, usize> {
     if answers.iter().all(|answer| answer.status != 409) {
         return HashMap::new();

@@ -1,4 +1,4 @@
-//! How long a lane waits after requests that have failed.
+//! Retry backoff of a lane.
 
 use std::time::{Duration, Instant};
 
@@ -7,7 +7,7 @@ use backoff::Backoff;
 const MIN_BACKOFF: Duration = Duration::from_millis(10);
 const MAX_BACKOFF: Duration = Duration::from_secs(5);
 
-/// Requests that have failed one after the other.
+/// Consecutive request failures.
 #[derive(Debug)]
 pub(super) struct Trouble {
     pub(super) since: Instant,
@@ -17,7 +17,7 @@ pub(super) struct Trouble {
 }
 
 impl Trouble {
-    /// After one more failure. The first wait is `backoff`, and each doubles the one before.
+    /// Records another failure. The delay starts at `backoff` and doubles.
     pub(super) fn after(
         old: Option<Trouble>,
         why: String,

@@ -7,7 +7,7 @@ use crate::rejected::{Kind, Origin, Rejected};
 
 #[derive(Debug)]
 pub(crate) struct Unwritten {
-    /// Until the task has reported them.
+    /// Rejected records that the task has yet to report.
     pub(crate) rejected: Vec<Rejected>,
     pub(crate) conflicts: Conflicts,
 }
@@ -21,13 +21,12 @@ impl Unwritten {
         self.rejected.push(Rejected { origin, kind, why });
     }
 
-    /// Rejects the conflicts that are no repeats. The server has answered all writes before these
-    /// offsets.
+    /// Rejects conflicts that are not redeliveries. All writes before `answered` must be complete.
     pub(crate) fn reject_lost(&mut self, answered: &SinkOffsets) {
         self.rejected.extend(self.conflicts.take_lost(answered));
     }
 
-    /// What may be committed of these offsets.
+    /// Returns the offsets that are safe to commit.
     pub(crate) fn hold_back(&self, answered: &SinkOffsets) -> SinkOffsets {
         let rejected = self.rejected.iter().map(|rejected| &rejected.origin);
         before(answered, rejected.chain(self.conflicts.origins()))
@@ -39,7 +38,7 @@ impl Unwritten {
     }
 }
 
-/// Each offset, or that of its partition's first record among these.
+/// Caps each offset at the partition's first record among these.
 pub(super) fn before<'a>(
     offsets: &SinkOffsets,
     origins: impl Iterator<Item = &'a Origin>,

@@ -1,5 +1,5 @@
-//! What follows from the answer to one write. Its status decides; an error's type only separates a
-//! fault of the index from one of the document.
+//! Classifies a bulk item by its status. The error type only distinguishes index errors from
+//! document errors.
 
 use std::fmt;
 
@@ -7,14 +7,14 @@ use serde::Deserialize;
 
 use super::answer::{Cause, Operation, describe};
 
-/// The answer to one write of a bulk request.
+/// Result of one item in a bulk response.
 #[derive(Debug, Deserialize)]
 pub(crate) struct ItemAnswer {
     pub(super) status: u16,
     pub(super) error: Option<Box<Cause>>,
 }
 
-/// What became of one write.
+/// Outcome of one write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     Written,
@@ -26,7 +26,7 @@ pub(super) enum Verdict {
 }
 
 impl Cause {
-    /// The servers answer 400 to these, although no document could be written.
+    /// Returns whether this is an index-level error, although its status is 400.
     fn is_of_the_index(&self) -> bool {
         let reason = self.reason.as_deref().unwrap_or_default();
         let beginnings =
@@ -44,7 +44,7 @@ impl Cause {
 }
 
 impl ItemAnswer {
-    /// After a conflict. The servers have it only in their sentence, behind the id.
+    /// Parses the current version from a conflict message, where it follows the id.
     pub(super) fn version_of_document(&self) -> Option<i64> {
         let (_, rest) = self.error.as_ref()?.reason.as_ref()?.rsplit_once("current version [")?;
         rest.split_once(']')?.0.parse().ok()
@@ -59,7 +59,7 @@ impl ItemAnswer {
             {
                 Verdict::Written
             }
-            // Somebody else changed the document between the server's reading and writing it.
+            // Another client modified the document during the update.
             (409, Operation::Update) => Verdict::Retry,
             (409, _) => Verdict::Conflict,
             (401 | 403 | 404 | 408 | 429, _) => Verdict::Retry,

@@ -10,7 +10,7 @@ pub(super) fn fields(inner: &Struct) -> impl Iterator<Item = Member<'_>> + Clone
     fields.map(|(field, value)| (field.name.as_str(), value, Some(&field.schema)))
 }
 
-/// Those whose keys are text.
+/// Returns the entries with string keys.
 pub(super) fn entries<'a>(
     pairs: &'a [(Value, Value)],
     schema: Option<&'a Schema>,

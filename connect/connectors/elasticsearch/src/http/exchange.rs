@@ -1,4 +1,4 @@
-//! One request and its answer.
+//! One request and its response.
 
 use std::error::Error;
 use std::io::Write as _;
@@ -38,7 +38,7 @@ pub(super) async fn exchange(
     Ok(Answer { status: response.status().as_u16(), body })
 }
 
-/// The innermost error says what happened; the others say that a request failed.
+/// Returns the innermost error, since the outer ones are generic.
 pub(super) fn cause(error: &(dyn Error + 'static)) -> String {
     error.source().map_or_else(|| error.to_string(), cause)
 }

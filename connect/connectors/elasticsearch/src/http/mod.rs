@@ -18,11 +18,10 @@ use crate::bulk::{Answer, Request};
 use crate::keys::URL;
 use crate::settings::Connection;
 
-/// The longest answer that is read. That to a bulk request may be longer by what it quotes of each
-/// document.
+/// Response size limit. Bulk responses also get an allowance for quoting each document.
 const MAX_ANSWER_BYTES: usize = 16 << 20;
 const ANSWER_BYTES_PER_RECORD: usize = 2048;
-/// Leaves out all that is not read.
+/// Omits unused response fields.
 const BULK_QUERY: &str = "filter_path=error,items.*.status,items.*.error";
 const MAX_TIMEOUT_DOUBLINGS: u32 = 3;
 
@@ -74,7 +73,7 @@ impl Servers {
         self.ask_each(method, path, body, MAX_ANSWER_BYTES).await
     }
 
-    /// Asks for documents that are expected to have about so many bytes.
+    /// Fetches documents, given their approximate size.
     pub(crate) async fn read(
         &self,
         path: &[&str],
@@ -84,7 +83,7 @@ impl Servers {
         self.ask_each(Method::POST, path, Some(query), MAX_ANSWER_BYTES + 4 * bytes).await
     }
 
-    /// Tries one server after the other, until one answers that is in order.
+    /// Tries each server in turn until a healthy one responds.
     async fn ask_each(
         &self,
         method: Method,
@@ -113,7 +112,7 @@ impl Servers {
         let mut url = self.url(bulk.server, &["_bulk"]);
         url.set_query(Some(BULK_QUERY));
         let most = MAX_ANSWER_BYTES + bulk.records * ANSWER_BYTES_PER_RECORD + 4 * bulk.body.len();
-        // With a fixed timeout, a server that needs longer would get the same request for ever.
+        // With a fixed timeout, a slow server would receive the same request indefinitely.
         let timeout = self.timeout * (1 << bulk.failures.min(MAX_TIMEOUT_DOUBLINGS));
         let request = self.client.post(url.clone()).timeout(timeout);
         let request = request.header(CONTENT_TYPE, "application/x-ndjson");

@@ -3,7 +3,7 @@
 pub(super) use connect_api::config::keys::{flag, number, optional, text};
 use connect_api::config::{ConfigKey, ConfigType, Importance, Validator};
 
-/// A key of the original that is not built: a value that turns it on is refused.
+/// Defines an unsupported key. Values that enable it are rejected.
 pub(super) fn missing(name: &str, type_: ConfigType, instead: &str) -> ConfigKey {
     let refuse = |text: &str| match text.to_ascii_lowercase().as_str() {
         "" | "none" | "false" => Ok(()),

@@ -1,8 +1,7 @@
 //! The configuration keys: those that Confluent's and Aiven's connectors have in `common`, and each
 //! one's own.
 //!
-//! The text of a key says where it departs from the original: after `Differs:`, or beginning with
-//! `Missing:`.
+//! A description marks differences from the original with `Differs:` or `Missing:`.
 
 pub(crate) mod aiven;
 mod common;
@@ -60,7 +59,7 @@ pub(crate) const TLS: [(&str, ConfigType); 14] = [
     ("ssl.endpoint.identification.algorithm", ConfigType::String),
 ];
 
-/// Whose keys and defaults a configuration has.
+/// The connector whose keys and defaults apply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Vendor {
     Confluent,

@@ -1,4 +1,4 @@
-//! Where the servers are, and how to get in.
+//! Server addresses and credentials.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Reads the keys that say where records go, which Confluent and Aiven name differently.
+//! Parses the destination keys, which Confluent and Aiven name differently.
 
 use std::collections::BTreeMap;
 

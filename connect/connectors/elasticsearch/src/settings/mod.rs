@@ -1,4 +1,4 @@
-//! What a configuration means.
+//! The parsed configuration.
 
 mod connection;
 mod destination;
@@ -17,10 +17,10 @@ use crate::bulk::Limits;
 use crate::keys::{self, Values, Vendor};
 use crate::rejected::{Reaction, Reactions};
 
-/// What the servers take in one request, unless they are set otherwise.
+/// The servers' default request size limit.
 const MAX_REQUEST_BYTES: usize = 100 << 20;
 
-/// Of the records that a task holds until it knows whether they only came again.
+/// Limit on conflicting records that await a redelivery check.
 const MAX_CONFLICT_BYTES: usize = 32 << 20;
 
 pub(crate) struct Settings {

@@ -1,4 +1,4 @@
-//! Which index or data stream the records of a topic go to.
+//! Maps topics to indexes or data streams.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ pub(crate) enum Naming {
     Topic { prefix: String, vendor: Vendor },
     /// `type-dataset-`, and a namespace that may have the topic in it.
     Namespace { prefix: String, namespace: String },
-    /// By topic, what exists already; `key` lists them.
+    /// Existing resources by topic, as listed in `key`.
     Listed { key: &'static str, names: BTreeMap<String, String> },
 }
 

@@ -4,7 +4,7 @@ use super::settings;
 use crate::keys::Vendor::{Aiven, Confluent};
 
 #[test]
-fn wrong_configurations_are_refused_by_key_and_without_secrets() {
+fn rejects_invalid_config_by_key_without_secrets() {
     for (vendor, pairs, words) in [
         (Confluent, "connection.url=http://a,http://u:s3cret@b", "URL 2 has a user"),
         (Confluent, "connection.url=localhost:9200", "URL 1 is not like"),

@@ -1,4 +1,4 @@
-//! The lines that records make.
+//! Tests of the bulk lines generated for records.
 
 mod configurations;
 mod schemas;
@@ -96,7 +96,7 @@ fn the_keys_choose_operation_id_and_version() {
 }
 
 #[test]
-fn records_that_make_no_write_are_skipped_or_rejected() {
+fn skips_or_rejects_unwritable_records() {
     let (key, value) = (|| Value::string("k"), || object("a", Value::Null));
     for (pairs, key, value, kind) in [
         ("behavior.on.null.values=ignore", key(), Value::Null, None),

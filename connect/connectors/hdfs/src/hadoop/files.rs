@@ -9,11 +9,11 @@ use hdfs_native::{HdfsError, WriteOptions};
 use super::{Hdfs, NAME_DEADLINE, found};
 use crate::error::Failure;
 
-/// For a call that moves data. None moves much more than a task's budget of memory.
+/// Timeout of a data transfer, whose size is roughly bounded by the task's memory budget.
 const DATA_DEADLINE: Duration = Duration::from_secs(120);
 
 impl Hdfs {
-    /// Makes the folders above the file too.
+    /// Also creates parent directories.
     pub(crate) async fn create(&self, path: &str, chunks: Vec<Bytes>) -> Result<(), Failure> {
         self.call(("write", path), DATA_DEADLINE, |client, path| async move {
             write(client.create(&path, WriteOptions::default()).await?, chunks).await
@@ -28,8 +28,7 @@ impl Hdfs {
         .await
     }
 
-    /// Has the NameNode close a file that its writer has left open. Returns whether it is closed by
-    /// now, or missing.
+    /// Recovers an abandoned file's lease. Returns whether the file is now closed or missing.
     pub(crate) async fn close_by_force(&self, path: &str) -> Result<bool, Failure> {
         self.call(("close", path), NAME_DEADLINE, |client, path| async move {
             Ok(found(client.recover_lease(&path).await)?.unwrap_or(true))
@@ -37,7 +36,7 @@ impl Hdfs {
         .await
     }
 
-    /// At most the last `most` bytes of a file. One that is missing has none.
+    /// Reads up to `most` trailing bytes. A missing file is empty.
     pub(crate) async fn read_end(&self, path: &str, most: usize) -> Result<Bytes, Failure> {
         self.call(("read", path), DATA_DEADLINE, move |client, path| async move {
             let Some(file) = found(client.read(&path).await)? else { return Ok(Bytes::new()) };

@@ -18,10 +18,9 @@ use crate::address::Address;
 use crate::error::Failure;
 use session::Session;
 
-/// For a call that only the NameNode answers.
+/// Timeout of a NameNode call.
 const NAME_DEADLINE: Duration = Duration::from_secs(30);
 
-/// Which HDFS, and how to get in.
 #[derive(Clone, Debug)]
 pub(crate) struct Cluster {
     pub(crate) address: Address,
@@ -46,7 +45,7 @@ impl Hdfs {
         Hdfs { cluster, session: Mutex::default() }
     }
 
-    /// An error says that it is not possible to do `action` to `path`.
+    /// `action` and `path` appear in the error message.
     async fn call<T, F>(
         &self,
         (action, path): (&str, &str),
@@ -79,7 +78,7 @@ impl Hdfs {
     }
 }
 
-/// The cause without Java's stack trace, or a failure if trying again is useless.
+/// Returns the cause without Java's stack trace, or fails if it is not retriable.
 fn explain(error: &HdfsError) -> Result<String, Failure> {
     let first_line = |text: &str| text.lines().next().unwrap_or_default().to_owned();
     Ok(match error {
@@ -110,7 +109,7 @@ fn is_missing(error: &HdfsError) -> bool {
     }
 }
 
-/// `None` in place of the error that a path is not there.
+/// Maps a not-found error to `None`.
 fn found<T>(result: Result<T, HdfsError>) -> Result<Option<T>, HdfsError> {
     match result {
         Err(error) if is_missing(&error) => Ok(None),

@@ -12,7 +12,7 @@ const DIR_PERMISSION: u32 = 0o755;
 const PAGE: usize = 1000;
 
 impl Hdfs {
-    /// Sends requests until there are no more. After a passing failure it may be called again.
+    /// Sends all requests. Can be retried after a transient failure.
     pub(crate) async fn run(&self, steps: &mut (impl Steps + Send)) -> Result<(), Failure> {
         while let Some(request) = steps.request() {
             steps.answer(self.send(request).await?)?;
@@ -73,7 +73,7 @@ impl Hdfs {
         .await
     }
 
-    /// Visits the files that query engines read below a folder. Their paths are relative to it.
+    /// Visits the relative paths of the files that query engines read under a directory.
     pub(crate) async fn visible_files(
         &self,
         root: &str,
@@ -101,8 +101,7 @@ impl Hdfs {
         Ok(())
     }
 
-    /// Visits each name in a folder, and says whether it is a folder itself. It holds one page of
-    /// names at a time.
+    /// Visits each entry with an is-directory flag, one page at a time.
     async fn list(
         &self,
         folder: &str,

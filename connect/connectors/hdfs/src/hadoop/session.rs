@@ -1,7 +1,6 @@
 //! [`Session`]: a client with a thread of its own.
 //!
-//! The client library blocks while it asks a KDC, and its background tasks keep their connections
-//! for ever. Ending its runtime ends them.
+//! The library blocks on KDC requests, and its tasks hold connections until its runtime stops.
 
 use std::sync::Arc;
 
@@ -15,7 +14,7 @@ use crate::error::Failure;
 
 const DEFAULT_PORT: u16 = 8020;
 
-/// It has no files. Without a folder, the library would look for one in the environment.
+/// Prevents the library from finding a configuration directory in the environment.
 const NO_CONF_DIR: &str = "/dev/null";
 
 pub(super) struct Session {
@@ -82,7 +81,7 @@ fn build(cluster: &Cluster) -> Result<Client, HdfsError> {
 }
 
 fn builder(cluster: &Cluster) -> ClientBuilder {
-    // Otherwise each new session would wait for the same NameNode, if that one is silent.
+    // Otherwise every new session would wait for the same unresponsive NameNode.
     let random_order = format!("dfs.client.failover.random.order.{}", cluster.address.host);
     let settings = [
         (
@@ -90,7 +89,7 @@ fn builder(cluster: &Cluster) -> ClientBuilder {
             if cluster.kerberos.is_some() { "kerberos" } else { "simple" },
         ),
         (random_order.as_str(), "true"),
-        // The task tries again itself, and its status shows the cause meanwhile.
+        // The task retries, and reports the cause in its status.
         ("dfs.client.failover.max.attempts", "6"),
         ("dfs.client.failover.sleep.base.millis", "50"),
         ("dfs.client.failover.sleep.max.millis", "400"),

@@ -1,4 +1,4 @@
-//! [`Columns`]: what files need of their table. It does no I/O.
+//! [`Columns`]: the columns that files require, without I/O.
 
 use connect_api::Schema;
 use serde_json::json;
@@ -7,11 +7,11 @@ use super::table::{AVRO_SCHEMA, NAME, PARAMETERS, STORAGE, TYPE, column};
 use super::thrift::Struct;
 use super::types;
 
-// The numbers of fields: of the storage of a table or partition, and of a column.
+// Thrift field ids of a storage descriptor and of a column.
 const COLUMNS: i16 = 1;
 const COMMENT: i16 = 3;
 
-/// The longest that every database behind a metastore takes.
+/// The lowest limit among metastore databases.
 const MAX_COMMENT: usize = 255;
 
 #[derive(Debug)]
@@ -49,8 +49,7 @@ impl Columns {
         Some(Columns { list: list.iter().map(|[name, type_]| column(name, type_)).collect(), avro })
     }
 
-    /// The `storage` of a table or partition with these columns too. None is removed or moved, and
-    /// all else stays as it is.
+    /// Appends these columns to `storage`, leaving the rest unchanged.
     pub(super) fn added_to(&self, storage: Struct, partition_columns: &[String]) -> Struct {
         let mut all = storage.children(COLUMNS);
         for new in &self.list {
@@ -66,8 +65,7 @@ impl Columns {
         storage.with(COLUMNS, all)
     }
 
-    /// Says which field a table with these columns would not read from a file that has the columns
-    /// `file`.
+    /// Describes a field of `file` that these columns cannot read.
     pub(super) fn conflict(&self, file: &Columns) -> Option<String> {
         let by_type = file.list.iter().find_map(|field| {
             let (name, type_) = (field.text(NAME), field.text(TYPE));

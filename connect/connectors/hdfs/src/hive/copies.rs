@@ -1,17 +1,16 @@
 //! [`Copies`]: a table's columns, kept in HDFS.
 //!
-//! The metastore replaces a table as a whole, so a task may overwrite a column that another has
-//! just added. Each task therefore sees to it that the columns it relies on are copied, and then
-//! reads the table again. Each task that has changed the table reads the copies afterwards. So one
-//! of the two notices.
+//! The metastore replaces whole tables, so a task can overwrite another's new column. Each task
+//! therefore saves a copy of its columns and then rereads the table, and reads the copies after any
+//! change. One of two racing tasks detects the conflict.
 
 use super::columns::Columns;
 use crate::error::Failure;
 use crate::hadoop::Hdfs;
 
-/// In the topic's folder. Its name begins with a dot, so query engines leave it out.
+/// In the topic's directory. Query engines skip names with a leading dot.
 const DIR: &str = ".columns";
-/// More than an answer of the metastore may have.
+/// Exceeds the metastore's response limit.
 const MAX_BYTES: usize = 32 << 20;
 
 pub(super) struct Copies {
@@ -26,7 +25,7 @@ impl Copies {
         hdfs.visible_files(&folder, |name| paths.push(format!("{folder}/{name}"))).await?;
         let mut columns = Vec::new();
         for path in &paths {
-            // One that is gone was replaced by a task that reads the table afterwards.
+            // A missing copy was replaced by a task that rereads the table.
             columns.extend(Columns::parse(&hdfs.read_end(path, MAX_BYTES).await?));
         }
         Ok(Copies { folder, paths, columns })

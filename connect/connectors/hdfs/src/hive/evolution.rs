@@ -1,4 +1,4 @@
-//! What a table has to become for a file. It does no I/O.
+//! Table schema evolution, without I/O.
 
 use serde_json::Value as Json;
 
@@ -11,7 +11,7 @@ impl Table<'_> {
     /// `table` with the columns that it has had before, and with those of `file`.
     ///
     /// # Errors
-    /// The rest of a sentence about the table, if queries could not read the file.
+    /// If queries could not read the file. The text completes a sentence about the table.
     pub(super) fn evolved(
         &self,
         mut table: Struct,

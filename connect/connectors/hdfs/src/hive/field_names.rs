@@ -4,8 +4,8 @@ use std::collections::HashSet;
 
 use connect_api::Schema;
 
-/// Says why a field of `schema` cannot be a column. `reserved` are partition columns that do not
-/// have the values of a field.
+/// Explains why a field of `schema` cannot be a column. `reserved` lists partition columns that are
+/// not derived from a field.
 pub(super) fn problem(schema: &Schema, reserved: &[String]) -> Option<String> {
     let hidden = schema.fields().iter().find(|field| reserved.contains(&field.name.to_lowercase()));
     match hidden {

@@ -1,12 +1,11 @@
 //! External tables and their partitions in Hive's metastore.
 //!
-//! They are made before the files that need them are committed. So a kill leaves at worst a
-//! partition without files, and recovery has nothing to do.
+//! They are created before their files are committed, so a crash leaves at worst an empty
+//! partition.
 //!
 //! * `update`: the steps for one table. `copies`: how tasks keep from overwriting each other's
 //!   columns.
-//! * `table`, `partition`, `evolution`, `columns`, `types`, `avro`, `field_names`: what a table has
-//!   to be.
+//! * `table`, `partition`, `evolution`, `columns`, `types`, `avro`, `field_names`: definitions.
 //! * `metastore`: the calls. `thrift`: their bytes.
 
 mod avro;
@@ -40,9 +39,9 @@ use crate::error::Failure;
 use crate::hadoop::Hdfs;
 use crate::settings::Settings;
 
-/// A table and its partitions are read again after this. Somebody may have dropped them.
+/// Cache lifetime, since tables and partitions can be dropped externally.
 const TRUSTED_FOR: Duration = Duration::from_secs(300);
-/// Folders of a topic that are remembered to have a partition.
+/// Limit on cached partition directories per topic.
 const MAX_DIRS: usize = 10_000;
 const MAX_SCHEMAS: usize = 16;
 
@@ -52,7 +51,6 @@ pub(crate) struct Hive {
     topics: HashMap<String, Known>,
 }
 
-/// What a topic's table is known to have.
 #[derive(Default)]
 struct Known {
     table: Struct,
@@ -71,7 +69,7 @@ impl Hive {
         }
     }
 
-    /// Has the metastore know what files need, each given by its topic, schema and folder.
+    /// Creates the tables and partitions for files, given by topic, schema and directory.
     pub(crate) async fn prepare(
         &mut self,
         settings: &Settings,
@@ -125,7 +123,7 @@ impl Hive {
     }
 }
 
-/// What a file needs, if a table can show it.
+/// Returns the file's columns, if a table can represent them.
 fn columns(
     settings: &Settings,
     hive: &HiveSettings,
@@ -143,7 +141,6 @@ fn columns(
     Ok(Columns::of_schema(schema, avro.map_err(|error| Failure::Fatal(error.to_string()))?))
 }
 
-/// Gives any bytes to each parser of this module.
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) fn parse_any(bytes: &[u8]) {
     drop((thrift::read_reply(bytes), Columns::parse(bytes)));

@@ -1,4 +1,4 @@
-//! What the partition of a folder is in the metastore. It does no I/O.
+//! Metastore partition definitions, without I/O.
 
 use connect_file_layout::unescape;
 
@@ -6,15 +6,14 @@ use super::columns::Columns;
 use super::table::{LOCATION, STORAGE, Table, is_at};
 use super::thrift::{Struct, Value};
 
-// The numbers of a partition's fields.
+// Thrift field ids of a partition.
 pub(super) const VALUES: i16 = 1;
 pub(super) const DATABASE: i16 = 2;
 pub(super) const TABLE: i16 = 3;
 const PARTITION_STORAGE: i16 = 6;
 
 impl Table<'_> {
-    /// The partition of `table` for a folder such as `year=2026/month=12`. `None` if the folder has
-    /// other names.
+    /// Returns the partition for a directory such as `year=2026/month=12`, if its names match.
     pub(super) fn partition(&self, table: &Struct, folder: &str) -> Option<Struct> {
         let parts: Vec<_> =
             folder.split('/').map(|part| part.split_once('=')).collect::<Option<_>>()?;
@@ -33,10 +32,10 @@ impl Table<'_> {
         })
     }
 
-    /// `partition` with the columns of `table` too: Hive reads a file by those of its partition.
+    /// Adds the table's columns to `partition`, since Hive reads files by partition schema.
     ///
     /// # Errors
-    /// The rest of a sentence about the table, if queries would not find the files in `folder`.
+    /// If queries would not find the files. The text completes a sentence about the table.
     pub(super) fn evolved_partition(
         &self,
         partition: Struct,

@@ -16,8 +16,7 @@ pub(crate) struct HiveSettings {
     pub(super) servers: Vec<String>,
     pub(super) database: String,
     table: String,
-    /// The columns that are in the names of the folders. The metastore keeps all names in lower
-    /// case.
+    /// Columns encoded in directory names, in lower case as the metastore stores them.
     pub(super) partition_columns: Vec<String>,
     /// Whether they have the values of the fields of the same names.
     pub(super) is_by_fields: bool,

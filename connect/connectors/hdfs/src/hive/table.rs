@@ -1,9 +1,9 @@
-//! [`Table`]: what a topic's table is in the metastore. It does no I/O.
+//! [`Table`]: a topic's table definition, without I/O.
 
 use super::thrift::{Struct, Value};
 use crate::error::Failure;
 
-// The numbers of fields in `hive_metastore.thrift`: of a table, of its storage, and of a column.
+// Field ids in `hive_metastore.thrift` of a table, a storage descriptor and a column.
 pub(super) const STORAGE: i16 = 7;
 const PARTITION_KEYS: i16 = 8;
 pub(super) const PARAMETERS: i16 = 9;
@@ -46,7 +46,7 @@ pub(super) fn is_at(location: &str, folder: &str) -> bool {
 }
 
 impl Table<'_> {
-    /// The task goes on by itself when somebody has put the table right.
+    /// The task resumes automatically once the table is fixed.
     pub(super) fn failure(&self, why: &str) -> Failure {
         Failure::Passing(format!("the table {}.{} {why}", self.database, self.name))
     }
@@ -56,7 +56,7 @@ impl Table<'_> {
             .map(|class| format!("org.apache.hadoop.hive.{class}"))
     }
 
-    /// It has no columns but those of its partitions.
+    /// Returns a table with only partition columns.
     pub(super) fn empty(&self) -> Struct {
         let [input, output, rows] = self.classes();
         let (none, location) = (Value::string_map(&[]), format!("{}{}", self.server, self.folder));
@@ -84,7 +84,7 @@ impl Table<'_> {
             .with_entry(PARAMETERS, "EXTERNAL", "TRUE")
     }
 
-    /// What shows that `table` is for other files than this topic's.
+    /// Describes any sign that `table` belongs to other files.
     pub(super) fn difference(&self, table: &Struct) -> Option<String> {
         let (storage, keys) = (table.child(STORAGE), table.children(PARTITION_KEYS));
         let keys: Vec<&str> = keys.iter().map(|key| key.text(NAME)).collect();

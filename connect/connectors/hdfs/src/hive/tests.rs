@@ -25,7 +25,7 @@ fn columns(table: &Struct) -> Vec<String> {
 }
 
 #[test]
-fn a_change_adds_columns_and_keeps_what_it_does_not_know() {
+fn evolution_adds_columns_and_keeps_unknown_fields() {
     let keys = ["land".to_owned()];
     let table = table(&keys);
     let first =
@@ -47,7 +47,7 @@ fn a_change_adds_columns_and_keeps_what_it_does_not_know() {
 }
 
 #[test]
-fn a_field_of_an_unrelated_type_is_refused() {
+fn rejects_field_of_unrelated_type() {
     let table = table(&[]);
     let stored = table.evolved(table.empty(), &[], &file(&[("id", Schema::int32())])).unwrap();
     let why = table.evolved(stored, &[], &file(&[("ID", Schema::string())])).unwrap_err();
@@ -64,7 +64,7 @@ fn a_column_that_was_overwritten_comes_back_from_its_copy() {
 }
 
 #[test]
-fn a_partition_gets_the_columns_that_it_lacks_if_it_is_for_the_folder() {
+fn matching_partition_receives_missing_columns() {
     let keys = ["land".to_owned()];
     let table = table(&keys);
     let old = table.evolved(table.empty(), &[], &file(&[("a", Schema::int32())])).unwrap();
@@ -95,7 +95,7 @@ fn a_table_for_other_files_is_noticed() {
 }
 
 #[test]
-fn a_partition_has_the_values_of_its_folder() {
+fn partition_values_come_from_its_directory() {
     let keys = ["land".to_owned()];
     let table = table(&keys);
     let partition = table.partition(&table.empty(), "Land=a%2Fb").unwrap();

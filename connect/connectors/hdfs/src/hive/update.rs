@@ -10,10 +10,10 @@ use super::thrift::Struct;
 use crate::error::Failure;
 use crate::hadoop::Hdfs;
 
-/// How often a table or partition is read and changed before it must be as wanted.
+/// Maximum read-modify-write attempts for a table or partition.
 const MAX_CHANGES: usize = 20;
 
-/// A table with this parameter has partitions for the folders that were there before the connector.
+/// Marks a table that has partitions for the pre-existing directories.
 const HAS_OLD_DIRS: &str = "vltava.folders.added";
 
 pub(super) struct Update<'a> {
@@ -23,7 +23,7 @@ pub(super) struct Update<'a> {
 }
 
 impl Update<'_> {
-    /// Creates the table or adds to it. Returns it as the metastore has it then.
+    /// Creates or extends the table, and returns the stored version.
     pub(super) async fn columns(&mut self, file: &Columns) -> Result<Struct, Failure> {
         let mut has_old_dirs = false;
         for _ in 0..MAX_CHANGES {
@@ -53,7 +53,7 @@ impl Update<'_> {
         Err(self.table.failure("keeps changing"))
     }
 
-    /// Has the partition of `folder` exist, with the columns of `table` at least.
+    /// Ensures that the partition exists with at least the columns of `table`.
     pub(super) async fn partition(&mut self, table: &Struct, folder: &str) -> Result<(), Failure> {
         let mut table = table.clone();
         for _ in 0..MAX_CHANGES {
@@ -95,7 +95,7 @@ impl Update<'_> {
     }
 
     async fn add_partition(&mut self, partition: Struct, folder: &str) -> Result<(), Failure> {
-        // Otherwise the metastore would make it, and be its owner.
+        // Otherwise the metastore would create and own the directory.
         self.hdfs.make_dir(&format!("{}/{folder}", self.table.folder)).await?;
         self.metastore.add_partition(partition).await
     }

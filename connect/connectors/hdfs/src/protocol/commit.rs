@@ -5,11 +5,11 @@ use super::token::{Folders, Last, Token};
 use super::{Answer, Request, Steps};
 use crate::error::Failure;
 
-/// What a task knows of a partition that it has taken over.
+/// State of a partition that this task owns.
 #[derive(Clone, Debug)]
 pub(crate) struct Ownership {
     folders: Folders,
-    /// As it is when all commits that have begun are done.
+    /// The token after all started commits complete.
     token: Token,
     batches: u64,
 }
@@ -32,9 +32,8 @@ impl Ownership {
         self.folders.of(self.token.owner)
     }
 
-    /// Begins to commit temporary files, each given with its place in the topic's folder. They have
-    /// all records up to `last` that the committed files lack. The commit before this one must be
-    /// done.
+    /// Starts committing temporary files, each paired with its destination. They must contain all
+    /// uncommitted records up to `last`, and the previous commit must be complete.
     pub(crate) fn commit(&mut self, mut files: Vec<(String, String)>, last: Last) -> Commit {
         self.batches += 1;
         let batch = format!("{}-{}", self.token.owner, self.batches);
@@ -56,7 +55,7 @@ impl Ownership {
     }
 }
 
-/// When it has no request left, the files are in their places.
+/// Complete when it has no more requests.
 #[derive(Clone, Debug)]
 pub(crate) struct Commit(Moves);
 

@@ -1,4 +1,4 @@
-//! Which renames make the files of one Kafka partition appear exactly once. Nothing here does I/O.
+//! The renames that publish a Kafka partition's files exactly once, without I/O.
 //!
 //! ```text
 //! topics/orders/partition=3/orders+3+0000000000+0000000099.avro
@@ -7,21 +7,19 @@
 //!                          OWNER-N/         a batch: finished files, under the paths that they will have in the topic's folder
 //! ```
 //!
-//! A rename fails when its source is gone. So of all who know the token's name, only one can rename
-//! it.
+//! A rename fails if its source is missing, so only one task can rename a given token.
 //!
 //! * [`Commit`] moves files into a batch, renames the token so that it names the batch, and moves
 //!   the files to their places.
-//! * [`Takeover`] renames the token so that it names a new owner, moves what is left of its batch,
-//!   and removes what earlier owners left. An earlier owner that wakes cannot commit, and nobody
-//!   waits for a lease.
+//! * [`Takeover`] renames the token to a new owner, finishes its batch and cleans up. A stale owner
+//!   cannot commit, and no lease has to expire.
 //! * [`Position`] checks that the topic is the one that the files were written from.
 //!
 //! # Invariants
 //! * Any request may be sent again, and may arrive at any later time.
 //! * A batch is committed exactly when a token has named it. It is empty before the next one is
 //!   committed.
-//! * An owner removes only folders of lower epochs, and its own.
+//! * An owner removes only its own directories and those of lower epochs.
 
 mod commit;
 mod moves;
@@ -41,33 +39,33 @@ use crate::error::Failure;
 /// A call to the NameNode.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Request {
-    /// The names in a folder. One that is missing has none.
+    /// Lists a directory. A missing one is empty.
     List(String),
-    /// The paths of all files below a folder, relative to it.
+    /// Lists files recursively, as relative paths.
     ListFiles(String),
-    /// With the folders above it.
+    /// Also creates parents.
     MakeFolder(String),
-    /// It replaces nothing.
+    /// Never overwrites.
     Rename {
         from: String,
         to: String,
     },
     Exists(String),
-    /// With all that is in it.
+    /// Removes recursively.
     Remove(String),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Answer {
     Done,
-    /// The path is not there. For a rename: the source, or the folder of the target.
+    /// The path is missing. For a rename, the source or the target's parent.
     Missing,
     /// The target of a rename exists.
     Taken,
     Names(Vec<String>),
 }
 
-/// Work that takes one request after the other. A request without an answer is sent again.
+/// A sequence of requests. A request without a response is resent.
 pub(crate) trait Steps {
     /// `None` when there is nothing left to do.
     fn request(&self) -> Option<Request>;

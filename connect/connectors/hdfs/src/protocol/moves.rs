@@ -6,7 +6,7 @@ use super::token::Folders;
 use super::{Answer, Request, Steps};
 use crate::error::Failure;
 
-/// How often a folder is made again that somebody removes before a file is moved into it.
+/// Attempts to recreate a directory that is removed before a file is moved into it.
 const MAX_REMAKES: u32 = 10;
 
 #[derive(Clone, Debug)]
@@ -51,7 +51,7 @@ impl Moves {
         self.steps.push_back(Step::Own { from, to });
     }
 
-    /// Moves a file of a committed batch to its `place` in the topic's folder.
+    /// Moves a committed file to `place` in the topic's directory.
     pub(super) fn publish(&mut self, folders: &Folders, batch: &str, place: &str) {
         let (from, to) =
             (folders.of(format!("{batch}/{place}")), format!("{}/{place}", folders.topic));

@@ -1,7 +1,7 @@
 //! [`Position`]: whether the records that come belong behind the committed files.
 //!
-//! A topic that was deleted and created again has other records at the same offsets. So a task
-//! begins at the last record of the files rather than behind it, and compares the two.
+//! A recreated topic has different records at the same offsets, so a task rereads the last written
+//! record and compares it.
 
 use super::token::Last;
 use crate::error::Failure;
@@ -27,7 +27,7 @@ impl Position {
         Position { expected: last, has_group_offset, previous: None }
     }
 
-    /// Where to read until the first record has come. Until then no offset may be committed.
+    /// Returns the offset to read until the first record arrives. Nothing is committed before.
     pub(crate) fn unconfirmed(&self) -> Option<i64> {
         self.expected.map(|last| last.offset)
     }

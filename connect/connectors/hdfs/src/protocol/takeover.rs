@@ -5,15 +5,15 @@ use super::token::{Folders, Last, Owner, Token, epoch_of};
 use super::{Answer, Ownership, Request, Steps};
 use crate::error::Failure;
 
-/// How often the token may have changed between reading and renaming it.
+/// Retries when the token changes between reading and renaming it.
 const MAX_TRIES: u32 = 20;
 
 #[derive(Clone, Debug)]
 enum State {
     Reading,
-    /// There is no token, so the names of the files have to say how far they go.
+    /// There is no token, so the offset must be derived from file names.
     NeedsScan,
-    /// The first token is made aside. Its folder is then renamed, which works for only one task.
+    /// The first token is staged, and only one task succeeds in renaming its directory.
     Preparing(Token),
     Installing(Token),
     Claiming {

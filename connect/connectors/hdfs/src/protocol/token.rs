@@ -1,4 +1,4 @@
-//! The token of a partition, and the folders around it.
+//! A partition's token and directories.
 
 use std::fmt;
 
@@ -8,7 +8,6 @@ use crate::error::Failure;
 const COMMITS: &str = ".commits";
 const NONE: &str = "none";
 
-/// The folders of one Kafka partition.
 #[derive(Clone, Debug)]
 pub(crate) struct Folders {
     pub(crate) topic: String,
@@ -64,7 +63,7 @@ impl fmt::Display for Owner {
     }
 }
 
-/// The epoch of an owner's folder or batch.
+/// Parses the epoch of an owner's directory or batch.
 pub(super) fn epoch_of(name: &str) -> Option<u64> {
     name.split_once('-')?.0.parse().ok()
 }
@@ -88,7 +87,7 @@ impl fmt::Display for Token {
 }
 
 impl Token {
-    /// Takes only what a token writes itself.
+    /// Accepts only the canonical form.
     pub(super) fn parse(name: &str) -> Option<Token> {
         let parts: Vec<&str> = name.split('+').collect();
         let [owner, batch, offset, hash] = parts[..] else { return None };

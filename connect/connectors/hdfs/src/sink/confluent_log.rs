@@ -10,8 +10,7 @@ use crate::address::absolute;
 use crate::error::Failure;
 use crate::hadoop::Hdfs;
 
-/// How much of a log's end is read, until it has the start of a commit. The last is enough for more
-/// files than a JVM can have open.
+/// Tail sizes to search for a commit's start. The last covers more files than a JVM can open.
 const READS: [usize; 2] = [1 << 20, 64 << 20];
 /// An entry: its length, that of its key, and then key and value as Hadoop's `Text`.
 const BEGIN: &[u8] = b"\0\0\0\x07\0\0\0\x06\x05BEGIN\0";
@@ -19,7 +18,7 @@ const BEGIN: &[u8] = b"\0\0\0\x07\0\0\0\x06\x05BEGIN\0";
 const SYNC: i32 = -1;
 const SYNC_LENGTH: usize = 16;
 
-/// Does the renames into `folder` that the last commit in `log` has left undone.
+/// Completes the pending renames of the last commit in `log`.
 pub(super) async fn finish(hdfs: &Hdfs, log: String, folder: &str) -> Result<(), Failure> {
     // HDFS knows the length of a file only when it is closed.
     if !hdfs.close_by_force(&log).await? {
@@ -38,7 +37,7 @@ pub(super) async fn finish(hdfs: &Hdfs, log: String, folder: &str) -> Result<(),
         let parent = to.rsplit_once('/').map_or("", |(parent, _)| parent);
         if to.starts_with(&format!("{folder}/")) && hdfs.length(&from).await?.is_some() {
             hdfs.make_dir(parent).await?;
-            // If it does not rename, the file is in its place already.
+            // If nothing is renamed, the file was already moved.
             hdfs.rename(&from, to).await?;
         }
     }

@@ -19,7 +19,7 @@ pub(super) struct File {
 }
 
 impl File {
-    /// Its path below the topic's folder, once it is committed.
+    /// Returns the final path, relative to the topic's directory.
     pub(super) fn place(
         &self,
         settings: &Settings,
@@ -41,7 +41,7 @@ fn is_allowed(name: &str) -> bool {
     name.len() <= MAX_NAME && !name.contains(':')
 }
 
-/// A folder that the NameNode refuses would hold up the partition for ever.
+/// A directory that the NameNode rejects would block the partition indefinitely.
 pub(super) fn check_dir(folder: &str) -> Result<(), DataError> {
     if !folder.split('/').all(is_allowed) {
         return Err(DataError::new(format!(

@@ -12,7 +12,7 @@ use crate::error::Failure;
 use crate::protocol::Last;
 use crate::settings::Settings;
 
-/// About what an open file costs beside the bytes that its writer counts.
+/// Approximate overhead of an open file.
 const FILE_COST: usize = 2 << 10;
 
 #[derive(Debug)]
@@ -23,7 +23,7 @@ pub(super) struct OpenFile {
 
 #[derive(Debug)]
 pub(super) struct Files {
-    /// By folder. They end together, so that the ended files have all records up to an offset.
+    /// By directory. They rotate together, so closed files have all records up to an offset.
     pub(super) open: BTreeMap<String, OpenFile>,
     pub(super) ended: Vec<File>,
     /// The last record in `ended`.
@@ -32,7 +32,7 @@ pub(super) struct Files {
     rotation: Rotation,
 }
 
-/// By how many bytes a record has made the memory grow, or why no file takes it.
+/// Memory growth in bytes, or the reason that the record was rejected.
 pub(super) type Written = Result<usize, DataError>;
 
 impl Files {
@@ -106,7 +106,6 @@ impl Files {
         Ok(memory + FILE_COST)
     }
 
-    /// Ends all open files.
     pub(super) fn end(&mut self) -> Result<(), Failure> {
         for OpenFile { mut file, writer } in std::mem::take(&mut self.open).into_values() {
             file.temporary.add(writer.finish()?);
@@ -127,12 +126,10 @@ impl Files {
         files.map(|file| file.first).min()
     }
 
-    /// What the open files hold.
     pub(super) fn memory(&self) -> usize {
         self.open.values().map(|open| open.writer.memory() + FILE_COST).sum()
     }
 
-    /// Those that have something to send.
     pub(super) fn unsent(&mut self) -> impl Iterator<Item = &mut TemporaryFile> {
         let open = self.open.values_mut().map(|open| &mut open.file.temporary);
         let ended = self.ended.iter_mut().map(|file| &mut file.temporary);

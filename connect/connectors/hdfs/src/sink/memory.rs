@@ -1,20 +1,18 @@
-//! What a task does when its files hold too much memory. It does no I/O.
+//! Memory pressure handling, without I/O.
 
 use std::cmp::Reverse;
 
 use super::files::Files;
 use crate::error::Failure;
 
-/// What the files of one task may hold.
+/// Buffer limit per task.
 pub(super) const BUDGET: usize = 64 << 20;
 /// Less than this is not worth an append.
 const MIN_PIECE: usize = 8 << 10;
 
-/// Has the open files hold at most `goal` bytes, once what they give up is sent. Returns what they
-/// hold.
+/// Reduces buffered data to `goal` bytes after the next upload, and returns the new size.
 ///
-/// The largest files give up their bytes and stay open. If that is not enough, the files of the
-/// largest partitions end.
+/// Flushes the largest files first, then closes the files of the largest partitions.
 pub(super) fn reduce(mut partitions: Vec<&mut Files>, goal: usize) -> Result<usize, Failure> {
     let mut held: usize = partitions.iter().map(|files| files.memory()).sum();
     let mut open: Vec<_> =

@@ -25,10 +25,10 @@ use futures_util::stream::FuturesUnordered;
 use crate::error::Failure;
 pub(crate) use task::HdfsSinkTask;
 
-/// Calls to HDFS that a task has under way at a time.
+/// Concurrent HDFS calls per task.
 const MAX_CALLS: usize = 32;
 
-/// After a failure it starts no more, and lets the others end. Returns the gravest failure.
+/// After a failure, awaits the running calls and returns the most severe error.
 async fn side_by_side<F: Future<Output = Result<(), Failure>>>(
     calls: Vec<F>,
 ) -> Result<(), Failure> {

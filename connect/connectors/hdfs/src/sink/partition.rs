@@ -1,4 +1,4 @@
-//! [`Partition`]: what a task holds for one Kafka partition.
+//! [`Partition`]: task state of one Kafka partition.
 
 use connect_api::{SinkRecord, TopicPartition};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -15,7 +15,7 @@ pub(super) struct Partition {
     pub(super) position: Position,
     pub(super) ownership: Ownership,
     pub(super) temporary_dir: String,
-    /// One that has begun, with the first offset in its files.
+    /// The commit in progress and its first offset.
     commit: Option<(Commit, i64)>,
 }
 
@@ -58,15 +58,14 @@ impl Partition {
         self.commit.is_some() || !self.files.ended.is_empty()
     }
 
-    /// What may be committed in Kafka when the records before `put` have come.
+    /// Returns the committable offset, given all records before `put`.
     pub(super) fn safe_offset(&self, put: i64) -> Option<i64> {
         let held =
             self.commit.as_ref().map(|(_, first)| *first).or_else(|| self.files.first_offset());
         self.position.unconfirmed().is_none().then(|| held.map_or(put, |first| first.min(put)))
     }
 
-    /// Commits the ended files, which must have been sent. After a passing failure it may be called
-    /// again.
+    /// Commits closed and uploaded files. Can be retried after a transient failure.
     pub(super) async fn commit(
         &mut self,
         settings: &Settings,

@@ -1,4 +1,4 @@
-//! [`Running`]: when the writer does what, and what follows from a failure.
+//! [`Running`]: scheduling and failure handling of the writer.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -9,8 +9,7 @@ use super::partition::Partition;
 use super::writer::Writer;
 use crate::error::Failure;
 
-/// How long the files of partitions that are given up may take. The other tasks of the group wait
-/// meanwhile.
+/// Timeout for committing revoked partitions, which blocks the group.
 const CLOSE_DEADLINE: Duration = Duration::from_secs(20);
 /// After a commit has failed.
 const BACK_OFF: Duration = Duration::from_secs(1);
@@ -18,14 +17,13 @@ const BACK_OFF: Duration = Duration::from_secs(1);
 pub(super) struct Running {
     pub(super) writer: Writer,
     errant: Arc<dyn ErrantRecordReporter>,
-    /// How many records of a `put` that has failed were handled. The same records come again.
+    /// Records already handled from a failed `put`, which is retried with the same records.
     handled: usize,
     /// A commit has failed. No record is taken before it is done.
     retry_at: Option<Instant>,
     /// A `put` has finished such a commit, and the worker does not know yet.
     has_new_offsets: bool,
-    /// Why nothing more may be committed. Only an error of `pre_commit` makes the worker start a
-    /// task again.
+    /// Blocks further commits. Only a `pre_commit` error makes the worker restart the task.
     halt: Option<Failure>,
 }
 

@@ -5,8 +5,7 @@ use bytes::{Buf, Bytes};
 use crate::error::Failure;
 use crate::hadoop::Hdfs;
 
-/// How often in a row the NameNode may answer while an append still fails. Then the file's
-/// DataNodes count as lost.
+/// Consecutive failed appends with a live NameNode before the DataNodes are considered lost.
 const MAX_REPAIRS: u32 = 30;
 
 #[derive(Debug, Default)]
@@ -15,7 +14,7 @@ pub(super) struct TemporaryFile {
     /// Bytes that HDFS is known to have.
     stored: usize,
     unsent: Vec<Bytes>,
-    /// An append has begun, and nobody knows how far it came.
+    /// An append has an unknown outcome.
     is_in_doubt: bool,
     repairs: u32,
 }
@@ -36,7 +35,7 @@ impl TemporaryFile {
         self.path.as_deref().filter(|_| self.unsent.is_empty())
     }
 
-    /// Sends what was added. After a failure, or when it was dropped, it may be called again.
+    /// Uploads pending bytes. Can be retried after a failure or cancellation.
     pub(super) async fn send(&mut self, hdfs: &Hdfs, folder: &str) -> Result<(), Failure> {
         match self.path.clone() {
             Some(path) if self.stored > 0 => self.append(hdfs, &path).await?,

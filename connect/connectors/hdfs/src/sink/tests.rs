@@ -64,7 +64,7 @@ fn another_schema_ends_only_files_that_have_one() {
 }
 
 #[test]
-fn a_record_that_is_refused_opens_no_file() {
+fn rejected_record_opens_no_file() {
     let settings = settings(BY_LAND);
     let mut files = Files::new(settings.layout.rotation());
     for value in [SchemaAndValue::NULL, order(&"/".repeat(100), "")] {
@@ -85,7 +85,7 @@ fn a_name_that_is_too_long_fails_the_task() {
 }
 
 #[test]
-fn large_files_give_up_their_bytes_and_many_small_ones_end() {
+fn memory_pressure_flushes_large_files_and_closes_small_ones() {
     let settings = settings(&format!("{BY_LAND};flush.size=10000;format.class=ParquetFormat"));
     let [mut large, mut many] = [(); 2].map(|()| Files::new(settings.layout.rotation()));
     write(&mut large, &settings, 0, order("a", &"x".repeat(2 << 20))).unwrap();

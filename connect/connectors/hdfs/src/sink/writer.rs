@@ -12,13 +12,13 @@ use crate::hadoop::Hdfs;
 use crate::hive::Hive;
 use crate::settings::Settings;
 
-/// After a passing failure, each call may be repeated.
+/// Every call can be retried after a transient failure.
 pub(super) struct Writer {
     settings: Settings,
     hdfs: Hdfs,
     hive: Option<Hive>,
     pub(super) partitions: BTreeMap<TopicPartition, Partition>,
-    /// At least what the files hold. It is counted anew when it passes the budget.
+    /// Upper bound on buffered bytes, recomputed when it exceeds the budget.
     memory: usize,
 }
 
@@ -29,7 +29,7 @@ impl Writer {
         Writer { settings, hdfs, hive, partitions: BTreeMap::new(), memory: 0 }
     }
 
-    /// Returns where to read those partitions that have files.
+    /// Returns the start offsets of partitions that have files.
     pub(super) async fn open(
         &mut self,
         partitions: &[OpenedPartition],
@@ -42,7 +42,7 @@ impl Writer {
         Ok(starts)
     }
 
-    /// Returns why no file takes the record, if none does.
+    /// Returns the reason if the record is rejected.
     pub(super) fn write(
         &mut self,
         record: &SinkRecord,
@@ -73,7 +73,7 @@ impl Writer {
             .try_for_each(|files| files.end())
     }
 
-    /// Sends the bytes that files have given up.
+    /// Uploads flushed bytes.
     pub(super) async fn send(&mut self) -> Result<(), Failure> {
         let mut sending = Vec::new();
         for Partition { files, temporary_dir, .. } in self.partitions.values_mut() {
@@ -84,7 +84,6 @@ impl Writer {
         side_by_side(sending).await
     }
 
-    /// Commits all files that have ended.
     pub(super) async fn commit(&mut self) -> Result<(), Failure> {
         self.send().await?;
         if let Some(hive) = &mut self.hive {
@@ -109,7 +108,7 @@ impl Writer {
         side_by_side(commits).await
     }
 
-    /// Ends the files of these partitions, commits them, and removes the temporary folders.
+    /// Closes and commits these partitions' files, and removes their temporary directories.
     pub(super) async fn finish(&mut self, names: &[TopicPartition]) -> Result<(), Failure> {
         let mut folders = Vec::new();
         for name in names {

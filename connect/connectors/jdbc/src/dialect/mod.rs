@@ -1,5 +1,4 @@
-//! All that differs between databases: how SQL is written ([`Dialect`]), and a connection
-//! ([`Session`]).
+//! Database-specific SQL syntax ([`Dialect`]) and connections ([`Session`]).
 
 mod mysql;
 mod postgres;
@@ -16,19 +15,18 @@ use crate::error::Failure;
 use crate::table::TableName;
 use crate::url::{Product, Url};
 
-/// Begins each query of a source, and the name of its sessions: other sources need not wait for
-/// what only reads.
+/// Tags a source's queries and sessions as read-only, so other sources need not wait for them.
 pub(crate) const READER: &str = "vltava-jdbc-source";
 
-/// Most prepared statements that a session keeps.
+/// Prepared statements cached per session.
 const MAX_STATEMENTS: usize = 64;
 
-/// After how long a silence TCP asks whether the server is still there.
+/// Idle time before TCP keepalive probes.
 const KEEPALIVE: Duration = Duration::from_secs(30);
 
 pub(crate) type Answer<'a, T> = BoxFuture<'a, Result<T, Failure>>;
 
-/// Rows as they arrive: the server waits while nobody takes them.
+/// A row stream with backpressure.
 pub(crate) type Rows<'a> = BoxStream<'a, Result<Vec<Cell>, Failure>>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,23 +35,23 @@ pub(crate) enum Purpose {
     Write,
 }
 
-/// What a source waits for.
+/// The kind of open work that a source waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Watch {
-    /// Whatever may have taken a number from a sequence.
+    /// Work that may have drawn a sequence number.
     Numbers,
-    /// Whatever may have read the clock.
+    /// Work that may have read the clock.
     Timestamps,
 }
 
-/// What is going on in a database and may still commit rows, by names that a person can look up.
+/// Database activity that may still commit rows, by names that an administrator can look up.
 ///
 /// Work may pass from `running` to `held` under another name, never back; so `running` is listed
 /// first.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OpenWork {
-    /// PostgreSQL's transactions, MySQL's statements. Where a name is used again and again, it
-    /// comes with the earliest time at which the work that has it now can have begun.
+    /// PostgreSQL transactions and MySQL statements. A reusable name comes with the earliest
+    /// possible start of its current work.
     pub(crate) running: BTreeMap<String, Option<Instant>>,
     /// PostgreSQL's prepared transactions, MySQL's transactions that have written.
     pub(crate) held: BTreeSet<String>,
@@ -69,10 +67,10 @@ pub(crate) fn of(product: Product) -> &'static dyn Dialect {
 pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
     fn connect<'a>(&self, url: &'a Url, purpose: Purpose) -> Answer<'a, Box<dyn Session>>;
 
-    /// Any text as an identifier.
+    /// Quotes an identifier.
     fn quote(&self, name: &str) -> String;
 
-    /// What a name means without quotes.
+    /// Applies the case folding of unquoted identifiers.
     fn fold(&self, name: &str) -> String;
 
     /// Whether the database keeps a name as it is.
@@ -89,10 +87,10 @@ pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
         column
     }
 
-    /// The type of a new column; none where the database has no such.
+    /// Returns the type for a new column, if the database supports it.
     fn column_type(&self, type_: SqlType, is_key: bool, is_array: bool) -> Option<String>;
 
-    /// What makes an `INSERT` an upsert. The names are quoted already.
+    /// Returns the upsert clause for an `INSERT`. The names are already quoted.
     fn upsert(&self, keys: &[String], others: &[String]) -> String;
 
     /// A query for the database, schema and name of each table, and whether it is a `TABLE`, a
@@ -109,10 +107,9 @@ pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
 
 /// One connection. Each statement sees what was committed before it began.
 pub(crate) trait Session: Send {
-    /// Runs a statement without parameters.
     fn run<'a>(&'a mut self, sql: &'a str) -> Answer<'a, ()>;
 
-    /// Runs a statement that is likely to come again in the same transaction.
+    /// Runs a statement that is likely to be repeated in the transaction.
     fn execute<'a>(&'a mut self, sql: &'a str, parameters: &'a [&'a Cell]) -> Answer<'a, ()>;
 
     fn query<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> Answer<'a, Rows<'a>>;
@@ -126,7 +123,6 @@ pub(crate) trait Session: Send {
     /// Ends the session, so that the server logs no lost connection.
     fn close(self: Box<Self>) -> BoxFuture<'static, ()>;
 
-    /// All rows of a small result.
     fn rows<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> Answer<'a, Vec<Vec<Cell>>> {
         Box::pin(async move { self.query(sql, parameters).await?.try_collect().await })
     }

@@ -1,5 +1,4 @@
-//! Fits layouts to the tables, which it creates and adds columns to where it may. None of this is
-//! within a transaction: MySQL would commit it.
+//! Creates and evolves tables for layouts, outside transactions because MySQL would commit them.
 
 use std::sync::Arc;
 
@@ -16,11 +15,10 @@ use crate::dialect::Session;
 use crate::error::Failure;
 use crate::table::TableName;
 
-/// Most layouts that are remembered; the one that was used longest ago makes room.
+/// Capacity of the LRU cache of layouts.
 const MAX_LAYOUTS: usize = 1024;
 
-/// How a kind of record is written; none when it has nothing to do. An error is the fault of the
-/// records, not of the database.
+/// A layout, or `None` if nothing is to be written. An error is caused by the records.
 pub(super) type Fitted = Result<Option<Arc<Layout>>, DataError>;
 
 #[derive(Debug)]
@@ -32,7 +30,7 @@ struct Known {
     fitted: Fitted,
 }
 
-/// The one used last is last.
+/// Ordered from least to most recently used.
 #[derive(Debug, Default)]
 pub(super) struct Catalog(Vec<Known>);
 
@@ -60,7 +58,7 @@ impl Catalog {
                     }
                     Err(error) => Err(error),
                 };
-                // A table may have come, in which deletes have something to do.
+                // A table may now exist for deletes that were skipped.
                 self.0.retain(|known| !matches!(known.fitted, Ok(None)));
                 Known {
                     topic: topic.clone(),
@@ -136,8 +134,7 @@ async fn fit(
     Ok(layout.check_names().map(|()| Some(Arc::new(layout))))
 }
 
-/// Gives the columns afterwards. When another task makes the same change at the same time, this one
-/// may fail and is tried again.
+/// Returns the new columns. A concurrent identical change can make it fail and be retried.
 async fn change(
     settings: &Settings,
     session: &mut dyn Session,

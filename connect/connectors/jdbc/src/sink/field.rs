@@ -1,4 +1,4 @@
-//! One field of a record on its way into a column.
+//! Conversion of a record field to a column.
 
 use connect_api::{DataError, Schema, SinkRecord, Type, Value, logical};
 
@@ -9,7 +9,6 @@ use crate::cell::{Cell, SqlType};
 /// `NUMERIC` that declares none.
 const MAX_KEPT_SCALE: i32 = 30;
 
-/// Where a record has the field.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Place {
     Topic,
@@ -22,9 +21,8 @@ pub(super) enum Place {
 
 #[derive(Clone, Debug)]
 pub(super) struct Field {
-    /// The column's.
     pub(super) name: String,
-    /// Of an array: its items'.
+    /// For an array, the element type.
     pub(super) type_: SqlType,
     pub(super) is_array: bool,
     pub(super) is_optional: bool,

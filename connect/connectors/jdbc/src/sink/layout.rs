@@ -60,7 +60,7 @@ impl Layout {
         Ok(Layout { table: settings.table(&record.topic)?, action, fields, keys })
     }
 
-    /// Refuses two fields for one column.
+    /// Rejects two fields that map to one column.
     pub(super) fn check_names(&self) -> Result<(), DataError> {
         let mut names = HashSet::new();
         match self.fields.iter().find(|field| !names.insert(&field.name)) {

@@ -21,7 +21,7 @@ use crate::error::Failure;
 use crate::keys::URL;
 use settings::Settings;
 
-/// Writes records to tables, with as many tasks as it may have.
+/// Writes records to tables, using the maximum number of tasks.
 #[derive(Clone, Copy, Debug)]
 pub struct JdbcSinkConnector;
 
@@ -53,7 +53,7 @@ impl SinkConnector for JdbcSinkConnector {
     }
 }
 
-/// The database lets the user in, and has the tables that are not to be created.
+/// Checks the credentials, and that tables the connector must not create exist.
 fn check_live(config: &Config) -> Result<(), ConfigProblem> {
     let settings = Settings::new(config)?;
     // A transformation may give a record any topic.

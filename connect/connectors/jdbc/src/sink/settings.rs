@@ -35,7 +35,6 @@ pub(super) enum KeyMode {
 #[derive(Debug)]
 pub(super) struct Settings {
     pub(super) database: Database,
-    /// What a record with a value does.
     pub(super) action: Action,
     pub(super) deletes: bool,
     pub(super) key_mode: KeyMode,

@@ -18,7 +18,6 @@ const MAX_PARAMETERS: usize = 30_000;
 /// Most bytes in a statement of several rows: well below MySQL's `max_allowed_packet`.
 const MAX_BYTES: usize = 1 << 20;
 
-/// What one record does to a table.
 #[derive(Debug)]
 pub(super) struct Change {
     pub(super) layout: Arc<Layout>,
@@ -63,7 +62,7 @@ fn together(layout: &Arc<Layout>, changes: &[Change]) -> usize {
         Arc::ptr_eq(&change.layout, layout) && bytes <= MAX_BYTES
     };
     let alike = changes.iter().take(most).take_while(fits);
-    // PostgreSQL refuses to change a row twice in one statement.
+    // PostgreSQL cannot change a row twice in one statement.
     alike
         .take_while(|change| {
             layout.action != Action::Upsert || keys.insert(&change.row[..layout.keys])

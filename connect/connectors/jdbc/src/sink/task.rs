@@ -1,4 +1,4 @@
-//! A sink task: it commits within `put`, and counts and spaces the tries.
+//! A sink task, which commits within `put` and limits retries.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,8 +16,7 @@ use super::settings::Settings;
 use super::writer::{Halt, Job, Writer};
 use crate::error::Failure;
 
-/// Longest wait within one `put`: between two of them the worker can stop the task, and attends to
-/// its group.
+/// Maximum wait in one `put`, so that the worker can stop the task and poll its group.
 const MAX_WAIT: Duration = Duration::from_secs(3);
 
 #[derive(Default)]
@@ -50,8 +49,7 @@ impl Running {
         // Taken out, so that a `put` that fails or is dropped leaves no open transaction behind.
         let mut writer = match self.writer.take() {
             Some(writer) => writer,
-            // An outage uses up no retries: the task has to go on by itself when the database is
-            // back.
+            // Outages do not count as retries, so the task resumes when the database returns.
             None => Writer::new(
                 self.settings
                     .database
@@ -118,7 +116,7 @@ impl SinkTask for JdbcSinkTask {
         })
     }
 
-    /// Whatever was put is committed already.
+    /// `put` has already committed everything.
     fn pre_commit<'a>(
         &'a mut self,
         offsets: &'a SinkOffsets,

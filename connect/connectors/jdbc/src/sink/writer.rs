@@ -1,4 +1,4 @@
-//! Writes records in transactions, and finds the rows that the database refuses.
+//! Writes records in transactions, and isolates rejected rows.
 
 use connect_api::{ConnectError, DataError, ErrantRecordReporter, SinkOffsets, SinkRecord};
 
@@ -9,7 +9,6 @@ use crate::database::within;
 use crate::dialect::Session;
 use crate::error::Failure;
 
-/// Why records were left unwritten.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Halt {
     #[error(transparent)]
@@ -57,7 +56,7 @@ impl Writer {
         job: &mut Job<'_>,
         records: &[SinkRecord],
     ) -> Result<(), Halt> {
-        // Made anew, because somebody may have altered a table since the last call.
+        // Rebuild it, since a table may have been altered since the last call.
         let mut catalog = Catalog::default();
         let (mut batch, mut changes) = (Vec::new(), Vec::new());
         for record in records {
@@ -84,9 +83,8 @@ impl Writer {
         self.commit(job, &batch, &changes).await
     }
 
-    /// Commits all in one transaction. When a row is refused, it halves the transaction until that
-    /// row is alone, and doubles it again afterwards. Savepoints would not do: a deferred
-    /// constraint refuses only the commit.
+    /// Commits in one transaction, bisecting it to isolate a rejected row. Savepoints would not
+    /// work, because deferred constraints fail only at commit.
     async fn commit(
         &mut self,
         job: &mut Job<'_>,

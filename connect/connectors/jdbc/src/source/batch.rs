@@ -1,4 +1,4 @@
-//! Rows become batches of records, each record with an offset from which it is safe to go on.
+//! Batches rows as records, each with an offset that is safe to resume from.
 //!
 //! Several rows may share a position, such as a timestamp. Only the last of them carries it; the
 //! others carry the position before, so that all of them are read again after a kill between them.
@@ -11,7 +11,7 @@ use super::position::Position;
 /// A batch is full at this size, however few rows it has.
 const MAX_BATCH_BYTES: usize = 4 << 20;
 
-/// Values, each with the position to go on from after it.
+/// Values with their resume positions.
 pub(super) type Batch = Vec<(SchemaAndValue, Position)>;
 
 #[derive(Debug)]

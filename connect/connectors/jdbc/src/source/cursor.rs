@@ -53,7 +53,7 @@ impl Cursor {
 }
 
 fn named(key: &str, name: &str, columns: &[Column]) -> Result<usize, Failure> {
-    // With a query, people name a column as they do within it: `o.id`.
+    // With a query, users may qualify the column: `o.id`.
     let bare = name.rsplit('.').next().unwrap_or(name).trim_matches(['"', '`']);
     let found = find_column(columns, name).or_else(|| find_column(columns, bare));
     found.ok_or_else(|| Failure::Config(format!("there is no column {name}, which {key} names")))

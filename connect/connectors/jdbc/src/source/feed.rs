@@ -20,11 +20,10 @@ use crate::time::SECOND_US;
 /// A server reads the clock for a statement a moment before it lists the statement as running.
 const UNLISTED_US: i64 = 250_000;
 
-/// How far [`past`] is behind the clock at most, beside the delay that is configured.
+/// Maximum lag of [`past`], in addition to the configured delay.
 pub(super) const MAX_LAG: Duration =
     Duration::from_micros((UNLISTED_US + SECOND_US).cast_unsigned());
 
-/// What a look at a table has found.
 #[derive(Debug)]
 pub(super) enum Found {
     Nothing,

@@ -1,11 +1,9 @@
 //! Up to where a table may be read without passing a row that commits later.
 //!
-//! Numbers and timestamps are taken in order, but committed in any order. So a reader first
-//! observes a *bound*, the highest value that it sees, and then lists the work that is open.
-//! Whoever took a lower value took it before the bound was observed, and so either has ended or is
-//! on that list. When all of that work has ended, no row up to the bound can appear any more. Work
-//! that begins later takes higher values and is not waited for, so a database that is never quiet
-//! is read all the same.
+//! Ids and timestamps are drawn in order but committed in any order. A reader therefore observes a
+//! *bound*, the highest visible value, and then lists the open work. Any writer with a lower value
+//! has either finished or is on that list. Once the list has drained, no row up to the bound can
+//! appear. Later work draws higher values and is ignored, so a busy database is still read.
 
 use std::collections::BTreeSet;
 use std::time::Instant;
@@ -16,7 +14,7 @@ use crate::dialect::OpenWork;
 pub(super) struct Horizon {
     /// When the bound had been observed.
     observed: Instant,
-    /// What is waited for; none before the first look.
+    /// The awaited work; `None` before the first check.
     awaited: Option<Awaited>,
 }
 
@@ -41,7 +39,7 @@ impl Horizon {
         let running = running.map(|(name, _)| name.clone()).collect();
         let held = match earlier {
             Some(earlier) if earlier.running.is_empty() => &earlier.held & &open.held,
-            // What was running may have become any of these.
+            // A running statement may have become any of these.
             _ => open.held.clone(),
         };
         self.awaited = Some(Awaited { running, held });
@@ -52,7 +50,6 @@ impl Horizon {
         self.awaited.is_some() && self.obstacle().is_none()
     }
 
-    /// One of the things that are waited for.
     pub(super) fn obstacle(&self) -> Option<&str> {
         let awaited = self.awaited.as_ref()?;
         awaited.running.first().or(awaited.held.first()).map(String::as_str)

@@ -1,4 +1,4 @@
-//! A source task's connection, made again whenever it is needed.
+//! A source task's connection, which reconnects on demand.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -12,7 +12,7 @@ use crate::dialect::Session;
 /// Whether the reader waits for the database.
 #[derive(Debug, Default)]
 pub(super) struct Queries {
-    /// From the wish for a connection until a query succeeds.
+    /// Set from a connection request until a query succeeds.
     is_unanswered: AtomicBool,
     has_succeeded: AtomicBool,
 }
@@ -32,13 +32,12 @@ impl Queries {
 pub(super) struct Link {
     pub(super) queries: Arc<Queries>,
     session: Option<Box<dyn Session>>,
-    /// What the task's status says.
+    /// The task's status message.
     pub(super) note: watch::Sender<Option<String>>,
 }
 
 impl Link {
-    /// The first connection. When it cannot be made the task ends, which shows a wrong URL or
-    /// password, and the worker starts it again.
+    /// Connects initially. A failure restarts the task, which exposes a wrong URL or password.
     pub(super) async fn open(
         database: &Database,
         note: watch::Sender<Option<String>>,
@@ -55,7 +54,7 @@ impl Link {
         Ok(Link { queries: Arc::default(), session: Some(session), note })
     }
 
-    /// Tries without end.
+    /// Retries indefinitely.
     pub(super) async fn session(&mut self, database: &Database) -> &mut dyn Session {
         self.queries.is_unanswered.store(true, Relaxed);
         let session = loop {

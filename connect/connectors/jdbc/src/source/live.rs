@@ -15,7 +15,7 @@ pub(super) fn check(settings: &Settings) -> Result<(), ConfigProblem> {
     checked.map_err(|failure| ConfigProblem::invalid(URL, failure))?
 }
 
-/// A table that is named and not there is no problem: it may come later.
+/// A missing table is allowed, since it can be created later.
 async fn check_with(settings: &Settings, session: &mut dyn Session) -> Result<(), ConfigProblem> {
     let (key, tables) = match settings.query {
         Some(_) => (QUERY, Vec::new()),

@@ -32,12 +32,12 @@ pub(super) enum Form {
     Date,
     Time,
     Timestamp,
-    /// So many units a microsecond since 1970, as a number or as its digits.
+    /// Epoch time in the given units per microsecond, as a number or string.
     Count {
         per_us: i64,
         as_text: bool,
     },
-    /// ISO 8601 without a zone, with so many digits after the point.
+    /// ISO 8601 without a zone, with the given fractional precision.
     Iso {
         digits: usize,
     },

@@ -76,8 +76,7 @@ impl Connector for JdbcSourceConnector {
     fn task_configs(&self, config: &Config, max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
         let tables = self.monitor.as_ref().map(Monitor::tables).unwrap_or_default();
         selection::check_topics(&tables)?;
-        // Without tables there is one task all the same: its status says what the connector waits
-        // for.
+        // Run one task even without tables, so that its status reports the wait.
         let tasks = tables.len().min(max_tasks as usize).max(1);
         let task_config = |task: usize| {
             let share: Vec<TableName> = tables.iter().skip(task).step_by(tasks).cloned().collect();
@@ -102,7 +101,7 @@ impl SourceConnector for JdbcSourceConnector {
         Box::new(task::JdbcSourceTask::default())
     }
 
-    /// Only an incrementing column gives each row an offset of its own.
+    /// Only an incrementing column gives each row a unique offset.
     fn exactly_once_support(&self, config: &Config) -> ExactlyOnceSupport {
         let unsupported = |why: &str| ExactlyOnceSupport::Unsupported(why.to_owned());
         match Settings::new(config) {

@@ -15,7 +15,7 @@ use crate::url::Secret;
 pub(super) struct Origin {
     /// None for the query.
     pub(super) table: Option<TableName>,
-    /// What follows `FROM`; it may be a masked query.
+    /// The `FROM` clause, which can be a masked query.
     pub(super) from: Secret,
 }
 

@@ -21,7 +21,6 @@ pub(super) struct Plan<'a> {
     pub(super) cursor: Cursor,
 }
 
-/// SQL with its parameters.
 #[derive(Debug, Default)]
 pub(super) struct Query {
     pub(super) sql: String,
@@ -146,8 +145,7 @@ impl<'a> Plan<'a> {
         self.timestamp().into_iter().chain(self.cursor.number.map(|at| self.column(at))).collect()
     }
 
-    /// Refuses a number that no offset can hold: a position without it would be before the first
-    /// row.
+    /// Rejects a number that an offset cannot hold, since omitting it would restart the table.
     pub(super) fn position(&self, row: &[Cell]) -> Result<Position, Failure> {
         let position = self.cursor.position(row);
         match self.cursor.number {

@@ -1,5 +1,4 @@
-//! How far a table has been read, and the source partitions and offsets that say so in Confluent's
-//! form.
+//! Read positions, and their source partitions and offsets in Confluent's format.
 
 use connect_api::{ConnectError, OffsetMap, OffsetReader};
 use serde_json::Value as Json;
@@ -82,7 +81,7 @@ pub(super) fn stored(
     Ok((own, Position::read(&offset.unwrap_or_default())?))
 }
 
-/// Checks what a person is about to set.
+/// Validates a user-supplied offset.
 pub(super) fn check(partition: &OffsetMap, offset: Option<&OffsetMap>) -> Result<(), ConnectError> {
     if !["table", "query"].iter().any(|key| partition.get(*key).is_some_and(Json::is_string)) {
         let forms = r#"{"protocol":"1","table":"schema.name"} or {"query":"query"}"#;
@@ -124,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn offsets_of_another_shape_are_refused() {
+    fn rejects_malformed_offsets() {
         let is_taken = |partition, offset| check(&map(partition), Some(&map(offset))).is_ok();
         assert!(is_taken(r#"{"query":"query"}"#, r#"{"incrementing":"3"}"#));
         assert!(!is_taken(r#"{"file":"a"}"#, r#"{"incrementing":3}"#));

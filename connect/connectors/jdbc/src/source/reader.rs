@@ -24,7 +24,7 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    /// Ends only with what makes the task fail.
+    /// Returns only on a fatal error.
     pub(super) async fn run(mut self) -> Result<Infallible, ConnectError> {
         loop {
             // In this order: the open work is listed after the bounds are observed, and before the

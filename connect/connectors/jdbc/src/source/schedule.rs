@@ -1,4 +1,4 @@
-//! What is next for a feed, and what its failures mean. No I/O, and time is a parameter.
+//! Scheduling and failure handling of a feed, without I/O.
 
 use std::time::{Duration, Instant};
 
@@ -39,7 +39,6 @@ impl Schedule {
         Schedule { phase: Phase::Resting(now), failed: None, covered_from: Some(now + lag) }
     }
 
-    /// The search for a bound begins.
     pub(super) fn begin(&mut self, now: Instant) {
         self.covered_from.take_if(|from| *from <= now);
     }
@@ -86,7 +85,7 @@ impl Schedule {
         self.failed = None;
     }
 
-    /// Gives the failure back when the task has to fail with it.
+    /// Returns the failure if it is fatal.
     pub(super) fn fail(
         &mut self,
         settings: &Settings,
@@ -111,7 +110,6 @@ impl Schedule {
         Ok(())
     }
 
-    /// When there is something to do.
     pub(super) fn next(&self, settings: &Settings, now: Instant) -> Instant {
         match self.phase {
             Phase::Resting(until) => until,
@@ -119,7 +117,7 @@ impl Schedule {
         }
     }
 
-    /// What a person should know of the feed with this name.
+    /// Returns the feed's status message.
     pub(super) fn note(&self, name: &impl std::fmt::Display, now: Instant) -> Option<String> {
         match (&self.phase, &self.failed) {
             (Phase::Waiting(_, horizon), _) if now >= horizon.observed() + NOTABLE_WAIT => {

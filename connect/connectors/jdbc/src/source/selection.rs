@@ -138,7 +138,7 @@ impl Selection {
     }
 }
 
-/// Refuses tables that would share a topic.
+/// Rejects tables that would share a topic.
 pub(super) fn check_topics(tables: &[TableName]) -> Result<(), ConfigProblem> {
     let mut by_name = BTreeMap::new();
     for table in tables {

@@ -92,7 +92,7 @@ impl Settings {
         })
     }
 
-    /// A failure of a reading as people may see it: the server's message may quote a masked query.
+    /// Redacts a read failure, since the server can quote a masked query.
     pub(super) fn mask(&self, mut failure: Failure) -> Failure {
         if self.is_masked && !matches!(failure, Failure::Config(_)) {
             *failure.message() = format!(
@@ -102,7 +102,6 @@ impl Settings {
         failure
     }
 
-    /// The topic of a table, or of the query.
     pub(super) fn topic(&self, table: Option<&TableName>) -> String {
         format!("{}{}", self.prefix, table.map_or("", TableName::name))
     }

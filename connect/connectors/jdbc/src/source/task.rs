@@ -1,5 +1,4 @@
-//! A source task. The reader runs beside it, so that a poll may be dropped at any time and nothing
-//! is lost.
+//! A source task. Its reader runs concurrently, so polls are cancel safe.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -20,7 +19,6 @@ use super::schedule::Schedule;
 use super::settings::Settings;
 use crate::table::TableName;
 
-/// Longest wait of a poll.
 const POLL: Duration = Duration::from_millis(100);
 
 /// Batches that the reader may be ahead.
@@ -61,8 +59,7 @@ impl SourceTask for JdbcSourceTask {
             }
             let ((out, batches), (noted, note)) =
                 (mpsc::channel(MAX_BATCHES_AHEAD), watch::channel(None));
-            // Not in the reader: after a retriable error of a poll, the worker polls again and does
-            // not start the task anew.
+            // Connect here, because a retriable poll error would not restart the task.
             let link = Link::open(&settings.database, noted).await?;
             let (reached, is_at_end) = watch::channel(false);
             let queries = Arc::clone(&link.queries);

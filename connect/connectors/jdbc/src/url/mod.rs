@@ -39,7 +39,7 @@ pub(crate) enum UrlError {
     NoAuthority,
 }
 
-/// Where a database is, and how to get in.
+/// A database's address and credentials.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Url {
     pub(crate) product: Product,
@@ -51,7 +51,7 @@ pub(crate) struct Url {
     pub(crate) tls: Tls,
     /// PostgreSQL's `search_path`.
     pub(crate) current_schema: Option<String>,
-    /// What PostgreSQL shows as the name of the session.
+    /// PostgreSQL's `application_name`.
     pub(crate) application: Option<String>,
     /// How long a sink waits for the server.
     pub(crate) socket_timeout: Option<Duration>,

@@ -1,4 +1,4 @@
-//! What follows the `?` of a URL, as the JDBC drivers of PostgreSQL, MySQL and MariaDB name it.
+//! URL parameters of the PostgreSQL, MySQL and MariaDB JDBC drivers.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -28,7 +28,7 @@ pub(super) fn apply(url: &mut Url, query: &str) -> Result<(), UrlError> {
     let authority = given.remove("sslrootcert").or(given.remove("serverSslCert"));
     let mode = match (tls_mode(url.product, &given)?, &authority) {
         (TlsMode::VerifyAuthority, None) => return Err(UrlError::NoAuthority),
-        // Who names an authority expects that it counts.
+        // A configured CA implies verification.
         (TlsMode::Prefer | TlsMode::Require, Some(_)) => TlsMode::VerifyAuthority,
         (mode, _) => mode,
     };

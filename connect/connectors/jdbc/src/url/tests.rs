@@ -32,7 +32,7 @@ fn tls_is_at_least_what_the_url_asks_for() {
 }
 
 #[test]
-fn what_is_not_built_is_refused() {
+fn rejects_unsupported_options() {
     for (url, error) in [
         ("jdbc:oracle:thin:@h:1521:d", UrlError::Scheme),
         ("jdbc:postgresql://h/d?user=bob;password=secret", UrlError::Escapes),

@@ -1,4 +1,4 @@
-//! What every connector has to do.
+//! Connector conformance tests.
 
 use connect_api::config::Config;
 use connect_api::{SinkConnector, SinkRecord, SourceConnector};

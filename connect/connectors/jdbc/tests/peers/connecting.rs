@@ -80,7 +80,7 @@ async fn certificates_are_checked_as_the_url_asks(db: Database) {
     }
 }
 
-/// What a server that has no TLS says first.
+/// The first bytes from a server without TLS.
 const NO_TLS: [(&str, &[u8]); 2] = [
     ("postgresql", b"N"),
     ("mysql", b"\x4a\0\0\0\x0a8.0.40\0\x01\0\0\0abcdefgh\0\xff\xf7\x21\x02\0\x0f\0\x15\0\0\0\0\0\0\0\0\0\0ijklmnopqrst\0mysql_native_password\0"),

@@ -56,8 +56,6 @@ impl Database {
         )
     }
 
-    /// A configuration with these `key=value` pairs, which have `;` between them, and with short
-    /// waits.
     pub(crate) fn config(&self, pairs: &str) -> Config {
         let usual = format!(
             "connection.url={}; connection.user={}; connection.backoff.ms=20; poll.interval.ms=20; retry.backoff.ms=20; {pairs}",
@@ -118,7 +116,7 @@ impl Database {
         assert!(!ids.is_empty(), "the connector has no session");
         if let Client::MySql(conn) = &mut client {
             for id in ids {
-                // It may have ended by itself meanwhile.
+                // It may already have ended.
                 let _ = conn.query_drop(format!("KILL {id}")).await;
             }
         }

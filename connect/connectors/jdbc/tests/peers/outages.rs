@@ -1,5 +1,4 @@
-//! A database that takes no connections or no writes is the fault of no record, and ends nothing
-//! for good.
+//! Outages reject no records and do not fail tasks permanently.
 
 use std::sync::Arc;
 
@@ -53,7 +52,7 @@ async fn a_locked_row_does_not_hold_the_sink_for_ever(db: Database) {
 }
 
 #[tokio::test]
-async fn postgres_at_a_limit_of_its_own_refuses_no_record() {
+async fn postgres_server_limit_rejects_no_record() {
     let db = Database::postgres().await;
     db.run(
         "CREATE SEQUENCE s MAXVALUE 2; SELECT setval('s', 2);

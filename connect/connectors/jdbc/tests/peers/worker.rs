@@ -172,7 +172,6 @@ impl Sink {
         records
     }
 
-    /// Gives what is reported.
     pub(crate) async fn put(
         &mut self,
         records: impl IntoIterator<Item = ConnectRecord>,

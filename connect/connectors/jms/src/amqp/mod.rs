@@ -86,7 +86,7 @@ impl Connection {
         })
     }
 
-    /// What `detaching` owns or returns is kept until the socket is closed.
+    /// Anything that `detaching` owns or returns lives until the socket is closed.
     pub(crate) async fn close<T>(self, detaching: impl Future<Output = T>) {
         let Connection { cut, mut session, mut connection, messages } = self;
         drop(messages);

@@ -23,8 +23,7 @@ use crate::link;
 use crate::message::{Destination, Outgoing};
 use crate::socket::Dialed;
 
-/// The library misses credit that comes just as it begins to wait for some. After so long it is
-/// made to look again.
+/// The library can miss credit that arrives as it starts waiting, so the wait is retried.
 const CREDIT_WAIT: Duration = Duration::from_secs(1);
 
 pub(crate) struct Producer {

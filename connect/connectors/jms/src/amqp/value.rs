@@ -1,5 +1,4 @@
-//! AMQP's values as those of JMS. None is refused: one of a type that JMS lacks becomes a wider
-//! number, text or bytes.
+//! Maps AMQP values to JMS. Types that JMS lacks become wider numbers, text or bytes.
 
 use connect_api::Value;
 

@@ -54,7 +54,7 @@ impl Layout {
         })
     }
 
-    /// Of headers with one name the last counts, and the metadata count before any header.
+    /// The last header of a name wins, and metadata overrides headers.
     fn properties(&self, record: &SinkRecord) -> Properties {
         let mut properties = BTreeMap::new();
         for header in record.record.headers.iter().filter(|_| self.has_headers) {

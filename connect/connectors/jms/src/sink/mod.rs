@@ -1,5 +1,4 @@
-//! The sink: records become messages. A `put` sends its records one behind the other, and returns
-//! when the broker has accepted all.
+//! The sink. A `put` pipelines its messages and returns when the broker has accepted all.
 
 mod format;
 mod progress;

@@ -1,4 +1,4 @@
-//! How far a `put` has come, for when the same records are put again.
+//! Progress of a `put`, kept for retries.
 
 use connect_api::{RawRecord, SinkRecord, TopicPartition};
 
@@ -9,12 +9,12 @@ type Identity = (TopicPartition, i64, Option<i64>, RawRecord);
 pub(super) struct Progress {
     /// The number of the records, and the first and the last of them.
     records: (usize, [Option<Identity>; 2]),
-    /// So many of the first are accepted or reported.
+    /// Number of leading records that are accepted or reported.
     pub(super) done: usize,
 }
 
 impl Progress {
-    /// Returns whether these records were put before. For others it begins anew.
+    /// Returns whether these records are a retry, and resets otherwise.
     pub(super) fn begin(&mut self, records: &[SinkRecord]) -> bool {
         let identity = |of: &SinkRecord| {
             (of.original.clone(), of.offset, of.record.timestamp_ms, of.raw.clone())

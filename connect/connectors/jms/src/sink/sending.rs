@@ -1,5 +1,4 @@
-//! A `put`: many messages are on their way at once, and one that is tried again leaves out those
-//! that the broker has.
+//! Pipelined sending. A retry skips accepted messages.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -39,8 +38,7 @@ impl Sending {
             }
         };
         let (mut in_flight, mut bytes) = (VecDeque::new(), 0);
-        // The message that has failed goes alone. While the broker refuses it, those behind it
-        // would be doubled at each try.
+        // Send the failed message alone, or each retry would duplicate its successors.
         let mut most = if self.progress.begin(records) { 1 } else { MAX_MESSAGES_IN_FLIGHT };
         for record in records.iter().skip(self.progress.done) {
             let sent = self.send(&mut *producer, record).await;

@@ -1,4 +1,4 @@
-//! The sink's keys, and what they say.
+//! The sink's configuration.
 
 use connect_api::config::{Config, ConfigDef, ConfigProblem};
 

@@ -50,8 +50,7 @@ impl ErrantRecordReporter for Queue {
     }
 }
 
-/// Each put has a record for each letter, from offset 0, and a letter that is refused. Returns what
-/// the queue has taken in each.
+/// Runs puts of one record per letter, each rejecting one letter. Returns the accepted ones.
 async fn taken(puts: &[(&str, &'static str)]) -> Vec<String> {
     let settings = Settings::new(&JNDI, &crate::tests::config("")).unwrap();
     let errant = Arc::new(Queue::default());
@@ -74,7 +73,7 @@ async fn taken(puts: &[(&str, &'static str)]) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn a_message_that_stays_refused_does_not_multiply_those_behind_it() {
+async fn rejected_message_does_not_duplicate_its_successors() {
     let puts = [("abcd", "b"), ("abcd", "b"), ("abcd", "b"), ("abcd", "")];
     assert_eq!(taken(&puts).await, ["acd", "", "", "bcd"]);
 }

@@ -1,5 +1,4 @@
-//! The life of one connection, in a task of its own: it receives and acknowledges whether or not
-//! the worker polls.
+//! A background task that receives and acknowledges on one connection, independently of polls.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

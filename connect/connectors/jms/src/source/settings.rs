@@ -1,4 +1,4 @@
-//! The source's keys, and what they say.
+//! The source's configuration.
 
 use connect_api::config::{Config, ConfigDef, ConfigProblem};
 use protocol::Str;

@@ -30,7 +30,7 @@ struct Running {
     records: Records,
     pump: Pump,
     ledger: Ledger,
-    /// What ended the last poll early. The next one handles it.
+    /// The error that ended the last poll, handled by the next.
     failure: Option<Failure>,
     /// Why the last connection ended or could not be made.
     reason: Option<String>,
@@ -52,7 +52,7 @@ impl Running {
             else {
                 return Ok(records);
             };
-            // Messages of a connection that has ended would only be there twice.
+            // Messages from a closed connection are redelivered.
             let come_again = self.pump.deliveries.is_closed() && self.settings.redelivers();
             let ended =
                 || Err(Failure::Passing("the connection to the JMS broker has ended".to_owned()));

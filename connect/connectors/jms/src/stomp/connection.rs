@@ -18,7 +18,7 @@ use crate::link::CLOSE_TIMEOUT;
 use crate::message::{Destination, Kind};
 use crate::socket::{Cut, Dialed};
 
-/// So many heart-beats may be missing.
+/// Missed heartbeats that are tolerated.
 const TOLERANCE: u32 = 3;
 const READ_AHEAD_FRAMES: usize = 32;
 const MAX_ERROR_CHARS: usize = 500;
@@ -95,12 +95,12 @@ impl Connection {
     }
 
     pub(super) fn send(&self, frame: &Frame) -> Result<(), Failure> {
-        // If the connection has ended, `receive` says why.
+        // If the connection is closed, `receive` reports the cause.
         self.outgoing.send(frame.encode().map_err(Failure::Message)?).ok();
         Ok(())
     }
 
-    /// Nothing is lost if the future is dropped.
+    /// Cancel safe.
     pub(super) async fn receive(&mut self) -> Result<Frame, Failure> {
         checked(self.incoming.recv().await)
     }
@@ -118,7 +118,7 @@ fn checked(read: Option<Result<Frame, Failure>>) -> Result<Frame, Failure> {
     if frame.command != "ERROR" {
         return Ok(frame);
     }
-    // The body may repeat the frame that was refused, with its password.
+    // The body can echo the rejected frame, including its password.
     let text: String =
         frame.header("message").unwrap_or("no reason").chars().take(MAX_ERROR_CHARS).collect();
     Err(Failure::Passing(format!("the JMS broker reports an error: {text}")))

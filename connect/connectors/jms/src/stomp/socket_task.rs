@@ -1,4 +1,4 @@
-//! The task that reads and writes a connection, so that heart-beats go on while nobody calls it.
+//! A connection's I/O task, which keeps heartbeats flowing while it is idle.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -23,8 +23,7 @@ async fn serve(listener: TcpListener, server: &str, messages: &str) -> String {
     String::from_utf8(got).unwrap()
 }
 
-/// Receives until a message is refused, and acknowledges the others. Returns the ids that the
-/// broker has got.
+/// Acknowledges messages until one is rejected. Returns the ids that the broker received.
 async fn acknowledged(server: &str, good: &str) -> Vec<String> {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("{}=stomp://{}", JNDI.url, listener.local_addr().unwrap());
@@ -53,7 +52,7 @@ async fn acknowledged(server: &str, good: &str) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn a_message_that_is_too_large_is_refused_and_those_before_it_are_acknowledged() {
+async fn rejects_oversized_message_and_acknowledges_earlier_ones() {
     assert_eq!(acknowledged("other", "").await, [""; 0]);
     assert_eq!(acknowledged("other", "MESSAGE\nmessage-id:a\nack:1\n\nhi\0").await, ["1"]);
 }

@@ -34,7 +34,7 @@ fn lists_are_read_as_each_client_writes_them() {
 }
 
 #[test]
-fn an_error_says_what_to_write_and_has_no_password() {
+fn errors_suggest_a_fix_and_hide_passwords() {
     for (text, expected) in [
         ("tcp://mq:61616", "write amqp://host:5672 or stomp://host:61613"),
         ("failover:(ssl://mq:61617)", "write amqps://host:5671"),

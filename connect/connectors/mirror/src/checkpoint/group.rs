@@ -1,4 +1,4 @@
-//! What the task knows of one group, from round to round. No I/O.
+//! Per-group state across rounds. No I/O.
 
 use std::collections::BTreeMap;
 

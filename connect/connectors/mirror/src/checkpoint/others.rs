@@ -1,4 +1,4 @@
-//! Records of other producers that hold a group back, and what a person can do about them. No I/O.
+//! Reports records of other producers that block a group's translation. No I/O.
 
 use client::TopicPartition;
 

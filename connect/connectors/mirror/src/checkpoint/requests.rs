@@ -1,4 +1,4 @@
-//! What a round asks of the two clusters.
+//! A round's requests to the two clusters.
 
 use std::collections::BTreeMap;
 
@@ -55,8 +55,7 @@ pub(super) async fn commit(
     if later.is_empty() {
         return Ok(true);
     }
-    // The coordinator refuses an outsider's commit for a group that has members, so nobody can join
-    // in between.
+    // The coordinator rejects this commit if the group has members, so there is no race.
     match target.alter_offsets(group, &later).await {
         Err(error) if error.code() == Some(ErrorCode::UNKNOWN_MEMBER_ID) => Ok(false),
         result => result.map(|()| true),

@@ -16,11 +16,9 @@ use crate::offsets::SyncLog;
 /// Groups that are worked on at a time.
 const CONCURRENCY: usize = 16;
 
-/// What a round has done for a group.
 pub(super) struct Outcome {
     pub(super) translation: Translation,
-    /// When its offsets were read, in milliseconds since 1970, if the group would go on at them or
-    /// later on the target.
+    /// When the offsets were read (epoch ms), if the target group would resume at or after them.
     pub(super) committed_as_of: Option<i64>,
 }
 

@@ -1,4 +1,4 @@
-//! The task: rounds run beside it, and each poll takes what they have found.
+//! The checkpoint task. Rounds run in the background, and polls collect their results.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -18,7 +18,7 @@ use crate::{POLL_WAIT, RETRY_WAIT};
 
 const MAX_POLL_RECORDS: usize = 2000;
 
-/// What has become of each group, and why nothing can be translated.
+/// Each group's outcome, and any reason that translation is impossible.
 type Report = Result<(Vec<(String, Result<Outcome, Failure>)>, Option<String>), Failure>;
 
 #[derive(Default)]
@@ -32,7 +32,7 @@ pub(super) struct CheckpointTask {
     has_failed: bool,
 }
 
-/// A task that is not polled holds it up: it takes its place in the channel before each round.
+/// Reserves a channel slot before each round, so it pauses when the task is not polled.
 async fn run(mut rounds: Rounds, reports: mpsc::Sender<Report>) {
     while let Ok(place) = reports.reserve().await {
         let report = rounds.next().await.map(|groups| (groups, rounds.lack()));

@@ -68,7 +68,7 @@ fn offsets_go_to_the_copy_and_back_to_the_original() {
 }
 
 #[test]
-fn syncs_of_a_topic_that_was_made_anew_translate_nothing() {
+fn ignores_syncs_of_recreated_topic() {
     let old = Uuid([3; 16]);
     for ids in [(old, ON_B), (ON_A, old)] {
         assert_eq!(translate("", (&syncs(ids, 500), &Syncs::new()), "orders", 40), None);

@@ -26,19 +26,19 @@ pub(super) struct Translator<'a> {
     pub(super) others: &'a BTreeMap<TopicPartition, i64>,
 }
 
-/// A group's place in a partition of the target.
+/// A group's position in a target partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Place {
     pub(super) source_offset: i64,
     pub(super) target_offset: i64,
     pub(super) ids: TopicIds,
-    /// At most so many records does the group read again there.
+    /// Maximum number of records that the group rereads.
     pub(super) repeated: i64,
 }
 
 impl Place {
-    /// Whether it is worth a checkpoint after `last`. One goes back only when its group does, or
-    /// with a topic that was made anew.
+    /// Returns whether to checkpoint after `last`. It rewinds only with the group or a new topic
+    /// id.
     pub(super) fn replaces(self, last: Place) -> bool {
         self.ids != last.ids
             || self.source_offset < last.source_offset

@@ -17,8 +17,7 @@ pub(crate) const SEPARATOR: &str = "replication.policy.separator";
 pub(crate) const INTERNAL_SEPARATOR: &str = "replication.policy.internal.topic.separator.enabled";
 pub(crate) const SYNCS_LOCATION: &str = "offset-syncs.topic.location";
 
-/// Configs that are about one cluster's brokers, or that would change or refuse the timestamps of
-/// copies.
+/// Configs that are specific to a cluster, or would alter or reject replicated timestamps.
 pub(crate) const LOCAL_CONFIGS: &str = ".*\\.replication\\.throttled\\.replicas, message\\.timestamp\\.(type|before.*|difference.*), \
     unclean\\.leader\\.election\\.enable, min\\.insync\\.replicas";
 
@@ -29,7 +28,7 @@ fn policy(class: &str) -> Result<(), String> {
     if is_known { Ok(()) } else { Err(why.to_owned()) }
 }
 
-/// A key for a Java class of one's own.
+/// Defines a key that names a custom Java class.
 fn own_class(name: &str) -> ConfigKey {
     let check = |class: &str| {
         let is_kafkas = class.starts_with("org.apache.kafka.connect.mirror.Default")

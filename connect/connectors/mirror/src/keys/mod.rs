@@ -12,14 +12,12 @@ use connect_api::config::{
 
 pub(crate) const PROVENANCE: &str = "provenance.header.enable";
 
-/// The first problem, or the values.
 pub(crate) fn parse(def: &ConfigDef, config: &Config) -> Result<Parsed, ConfigProblem> {
     let (parsed, problems) = def.parse(config);
     problems.into_iter().next().map_or(Ok(parsed), Err)
 }
 
-/// What `<subject>.enabled` and `<subject>.interval.seconds` say. A negative interval turns it off,
-/// too.
+/// Reads `<subject>.enabled` and `<subject>.interval.seconds`. A negative interval disables.
 pub(crate) fn interval(parsed: &Parsed, subject: &str) -> Option<Duration> {
     let seconds = u64::try_from(parsed.int(&format!("{subject}.interval.seconds"))?).ok()?;
     let interval = Duration::from_secs(seconds.min(u32::MAX.into())).max(crate::POLL_WAIT);

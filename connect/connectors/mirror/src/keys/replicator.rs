@@ -8,7 +8,7 @@ use super::{
     converters, def_of, key, one_of, only_bytes, optional, provenance, replication_factor,
 };
 
-/// What stands for the original's name in `topic.rename.format`.
+/// The placeholder for the source name in `topic.rename.format`.
 pub(crate) const PLACEHOLDER: &str = "${topic}";
 pub(crate) const TRANSLATOR_TASKS: &str = "offset.translator.tasks.max";
 pub(crate) const TRANSLATE: &str = "this class does not translate group offsets; use MirrorCheckpointConnector with MirrorSourceConnector";

@@ -1,5 +1,4 @@
-//! The reader of offset syncs, given any bytes. A property test and the target in `fuzz` call the
-//! same function.
+//! The entry point shared by the offset sync property test and fuzz target.
 
 use bytes::Bytes;
 use client::ConsumerRecord;

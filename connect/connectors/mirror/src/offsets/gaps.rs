@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-/// What has to be looked at before the next offset syncs are written. All are offsets of the copy.
+/// Target offsets to inspect before the next offset syncs are written.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Found {
     /// The task's first copy. Before it are the copies of earlier tasks, or other records.

@@ -23,7 +23,7 @@ impl History {
     }
 
     pub(super) fn add(&mut self, run: Run) {
-        // What overlaps the new run was synced before it had grown, or has been copied again.
+        // Overlapping runs were synced before this one grew, or have been copied again.
         while let Some(last) = self.runs.last_mut() {
             last.length = last.length.min(run.source - last.source).min(run.target - last.target);
             if last.length > 0 {

@@ -118,8 +118,8 @@ impl Inspector {
     }
 }
 
-/// Where the last offset sync ends in the copy, and how many copies of earlier tasks may follow it.
-/// `None` when nobody can know, because the task begins before the sync's end.
+/// Returns the last sync's target end and the number of unsynced copies that can follow it, or
+/// `None` if the task starts before that end.
 fn unsynced(partition: &Copied, last: Option<OffsetSync>) -> Option<(i64, i64)> {
     let Some(OffsetSync { run, ids }) = last else {
         return Some((0, partition.resumed_at.unwrap_or(0)));

@@ -13,7 +13,7 @@ use crate::error::{During, Failure};
 use crate::flow::Flow;
 use crate::formats::read_sync;
 
-/// A read that takes longer fails, and the next one goes on where it has ended.
+/// A slower read fails, and the next one resumes it.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 const BUFFER_BYTES: usize = 2 << 20;
 

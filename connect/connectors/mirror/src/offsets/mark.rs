@@ -1,12 +1,11 @@
-//! The record among the offset syncs that says that other producers have written to a copy. No I/O.
+//! The offset sync record that marks writes by other producers. No I/O.
 
 use client::TopicPartition;
 use protocol::Uuid;
 
 use super::{OffsetSync, Run, TopicIds};
 
-/// The mark of the partition `n` is an offset sync of the partition `FIRST - n`, which nobody has
-/// an offset in. So compaction keeps it.
+/// Partition `n` is marked by a sync of the unused partition `FIRST - n`, which compaction keeps.
 const FIRST: i32 = -2;
 
 /// The copy has records of other producers before the offset `end`.

@@ -58,7 +58,7 @@ impl Run {
     }
 }
 
-/// Offsets say nothing about a topic that was made anew. An id is zero where it is not known.
+/// Detects recreated topics. An unknown id is zero.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct TopicIds {
     pub(crate) source: Uuid,

@@ -1,4 +1,4 @@
-//! What the offset syncs say of one partition, and the translation of offsets by that. No I/O.
+//! Offset translation for one partition. No I/O.
 
 use super::history::History;
 use super::{OffsetSync, TopicIds};
@@ -12,7 +12,7 @@ pub(crate) enum Direction {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Translated {
     pub(crate) offset: i64,
-    /// A group that goes on there reads at most so many records a second time.
+    /// Maximum number of records that a group rereads.
     pub(crate) repeated: i64,
 }
 
@@ -35,7 +35,7 @@ impl Runs {
             *self = Runs::default();
         }
         self.ids = ids;
-        // Kafka's syncs have no ids, so one that goes back may be about a topic that was made anew.
+        // Kafka's syncs have no topic ids, so a rewind can mean a recreated topic.
         if ids.target.is_zero() || run.source_end() >= self.to_copy.source_end() {
             self.to_copy.add(run);
         }
@@ -46,8 +46,7 @@ impl Runs {
         self.to_original.last().map(|run| OffsetSync { run, ids: self.ids })
     }
 
-    /// Where a group goes on that has read everything before `offset`. `None` for an offset before
-    /// all runs.
+    /// Translates a committed offset. Returns `None` if it precedes all runs.
     pub(crate) fn translate(&self, offset: i64, direction: Direction) -> Option<Translated> {
         let by_last_copy = self.to_original.translate(offset, direction);
         if direction == Direction::ToOriginal {

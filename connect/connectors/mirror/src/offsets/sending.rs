@@ -25,8 +25,7 @@ pub(super) async fn send(
     deliveries.written().await.map(drop)
 }
 
-/// Says that a flow copies these topics, before it has copied a record. A claim is an offset sync
-/// of the partition -1, which nobody has an offset in.
+/// Claims topics before any record is copied, with a sync of the unused partition -1.
 pub(crate) async fn write_claims(
     client: &Client,
     topic: &Str,

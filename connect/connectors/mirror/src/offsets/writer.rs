@@ -1,4 +1,4 @@
-//! Writes offset syncs beside a task, which never waits for them.
+//! Writes offset syncs in the background.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,5 +1,4 @@
-//! Gives copies the ACLs of their originals. Nobody gets the right to write to a copy, and no ACL
-//! is deleted.
+//! Replicates ACLs. It never grants write access or deletes an ACL.
 
 use std::collections::BTreeSet;
 
@@ -11,8 +10,7 @@ use super::choice::Naming;
 use super::copies::{CHUNK, Copies};
 use crate::error::{During, Failure};
 
-/// What the copy gets for an ACL of its original. One that denies writing limits nothing that is
-/// copied, and could lock the worker out.
+/// Translates an ACL. Write denials are dropped, since they could lock out the worker.
 fn of_copy(acl: Acl, naming: &Naming) -> Option<Acl> {
     let operation = match (acl.permission, acl.operation) {
         (_, Operation::Write) => return None,

@@ -1,4 +1,4 @@
-//! What the connector has found, and each task's share of it in the task's configuration. No I/O.
+//! The replication plan and its division into task configs. No I/O.
 
 use std::collections::BTreeMap;
 
@@ -27,15 +27,15 @@ pub(super) struct Planned {
 pub(super) struct Plan {
     pub(super) target_id: String,
     pub(super) topics: BTreeMap<String, Planned>,
-    /// Why topics or partitions are left out, and what else a person should know.
+    /// Status messages, such as the reasons for skipped topics.
     pub(super) notes: Vec<String>,
 }
 
 impl Plan {
-    /// Without topics there is one task all the same: its status says what the connector waits for.
+    /// Returns one task even without topics, so that its status reports the wait.
     ///
-    /// A partition stays with its task when others come and go. The worker starts a task while the
-    /// others still stop, and two tasks that write to one copy take each other for other producers.
+    /// Assignments are sticky: tasks overlap during a restart, and two writers to one partition
+    /// would treat each other as foreign producers.
     pub(super) fn task_configs(&self, config: &Config, max_tasks: u32) -> Vec<Config> {
         let partitions: Vec<(&String, &Planned, i32)> = (self.topics.iter())
             .flat_map(|(name, topic)| (0..topic.partitions).map(move |it| (name, topic, it)))

@@ -61,8 +61,7 @@ impl Copies<'_> {
         Ok(())
     }
 
-    /// Returns why no records may be copied, if that is so. A config that the target refuses, such
-    /// as one of another vendor, does not keep the others from it.
+    /// Returns the reason if copying must wait. One rejected config does not block the others.
     async fn sync(
         &self,
         name: &str,

@@ -37,9 +37,8 @@ impl ConfigRules {
         shortfalls
     }
 
-    /// What gives a copy the wanted configs, and lets it keep what its original keeps. Excluded
-    /// configs stay as they are. So do those about deletion that the original has from its brokers,
-    /// unless they delete more: the target's default may be lower.
+    /// Returns the changes that apply the wanted configs, except excluded ones. Retention that the
+    /// source inherits from its brokers is changed only if the target would delete more.
     pub(super) fn changes(
         &self,
         original: &[ConfigEntry],

@@ -27,7 +27,7 @@ pub(super) struct Opened {
     pub(super) watch: Watch,
 }
 
-/// `refused` is a partition at whose position the consumer could not go on.
+/// `refused` is a partition whose fetch position was rejected.
 pub(super) async fn open(
     like: Client,
     partitions: Vec<(TopicPartition, Position)>,
@@ -98,9 +98,9 @@ fn shapes(topics: &[TopicDescription]) -> Shapes {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Seen {
-    /// A topic has come or gone, or was made anew.
+    /// A topic was created, deleted or recreated.
     pub(super) has_changed: bool,
-    /// A consumer does not say that its cluster is away.
+    /// Tracked here because a consumer does not report outages.
     pub(super) outage: Option<String>,
 }
 

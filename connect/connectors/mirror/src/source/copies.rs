@@ -1,4 +1,4 @@
-//! Sees to it that the target has a copy of each topic, with enough partitions.
+//! Ensures that each target topic exists with enough partitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -16,7 +16,7 @@ pub(super) const CHUNK: usize = 100;
 /// How long a broker may take to learn of a topic or partition that was just created.
 const VISIBLE_WITHIN: Duration = Duration::from_secs(5);
 
-/// Why the target has refused to create or grow a copy, by its name.
+/// Errors from creating or expanding target topics, by name.
 type Refusals = BTreeMap<String, ApiError>;
 
 pub(super) struct Copies<'a> {

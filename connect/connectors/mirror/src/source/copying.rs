@@ -13,7 +13,7 @@ use super::position::Loss;
 use super::settings::Settings;
 use crate::offsets::{SyncWriter, TopicIds, is_other_topic};
 
-/// What a task's consumer holds at most, of all partitions.
+/// Consumer buffer limit per task.
 const BUFFER_BYTES: usize = 16 << 20;
 
 /// A record that was polled. The worker limits how many wait for their acknowledgements.
@@ -51,7 +51,7 @@ impl Copying {
         }
     }
 
-    /// A consumer that goes on where each partition has to.
+    /// Creates a consumer at each partition's resume position.
     pub(super) fn resume(&mut self, opened: &Opened) -> Result<Consumer, ConnectError> {
         self.source_id.clone_from(&opened.cluster_id);
         for (partition, log) in self.partitions.iter_mut().zip(&opened.logs) {
@@ -74,8 +74,7 @@ impl Copying {
         Ok(consumer)
     }
 
-    /// `None` when some of the records are of a topic that was made anew: then all are read again,
-    /// by another consumer.
+    /// Returns `None` if a topic was recreated; a new consumer then rereads all the records.
     pub(super) fn take(
         &mut self,
         consumer: &Consumer,
@@ -98,7 +97,7 @@ impl Copying {
             let (template, topic_id) = (partition.offset_template(), partition.position.topic_id);
             for record in records.by_ref().take(count) {
                 let ConsumerRecord { offset, timestamp_ms, .. } = record;
-                // The consumer goes back by itself when a new leader lacks what was read.
+                // The consumer rewinds automatically if a new leader truncated the log.
                 if let Some(from) =
                     partition.position.next.replace(offset + 1).filter(|it| *it > offset)
                 {

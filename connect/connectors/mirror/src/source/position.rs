@@ -1,5 +1,4 @@
-//! How far a partition is copied, and where to go on when the source no longer has that place. No
-//! I/O.
+//! A partition's position, and recovery when the source no longer has it. No I/O.
 
 use client::TopicPartition;
 use connect_api::{ConnectError, OffsetMap};
@@ -25,13 +24,13 @@ pub(super) struct Position {
     pub(super) epoch: Option<i32>,
 }
 
-/// What the source has of a partition now.
+/// The current state of a source partition.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Log {
     pub(super) topic_id: Uuid,
     /// Its first offset and its end; none while its leader does not answer.
     pub(super) bounds: Option<(i64, i64)>,
-    /// Whether a fetch at the position was refused.
+    /// Whether a fetch at the position was rejected.
     pub(super) is_out_of_range: bool,
     /// Where a later leader's log has the last record of the position's epoch, or of an earlier
     /// one.
@@ -66,8 +65,7 @@ impl Position {
         Some(Position { next: Some(next), topic_id: topic_id.unwrap_or_default(), epoch })
     }
 
-    /// Where to go on. That is never behind a record that the source has and that was not copied,
-    /// but at a first beginning at the end.
+    /// Returns the resume offset. It skips records only on a first start at the end.
     pub(super) fn resume(self, log: Log, begins_at_end: bool) -> (Position, Option<Loss>) {
         let at = |next| Position { next, topic_id: log.topic_id, epoch: None };
         let Some(from) = self.next else {
@@ -83,7 +81,7 @@ impl Position {
         if from < start {
             return (at(Some(start)), Some(Loss::Deleted { from, to: start }));
         }
-        // A leader that has just taken over may name an early end, so only a refused fetch counts.
+        // A new leader can report a stale end offset, so only a rejected fetch counts.
         let to = log.epoch_end.unwrap_or(start).min(end).max(start);
         if log.is_out_of_range && to < from {
             return (at(Some(to)), Some(Loss::Truncated { from, to }));
@@ -101,7 +99,7 @@ pub(super) fn source_partition(naming: &Naming, of: &TopicPartition) -> OffsetMa
     cluster.into_iter().chain(rest).collect()
 }
 
-/// Checks an offset that a person sets.
+/// Validates a user-supplied offset.
 pub(super) fn check(
     naming: &Naming,
     partition: &OffsetMap,

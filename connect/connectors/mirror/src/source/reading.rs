@@ -1,4 +1,4 @@
-//! What a configuration says of the source's consumer.
+//! Configuration of the source consumer.
 
 use client::{AutoOffsetReset, ConsumerConfig, Isolation};
 use connect_api::config::{Config, ConfigProblem, with_prefix};
@@ -25,7 +25,7 @@ impl Reading {
         let number = |key| parsed.int(key).and_then(|it| u32::try_from(it).ok()).unwrap_or(1);
         let is_committed = is("isolation.level", "read_committed");
         let consumer = ConsumerConfig {
-            // The task itself decides where to go on, and reports it.
+            // The task chooses and reports the reset position.
             auto_offset_reset: AutoOffsetReset::None,
             isolation: if is_committed {
                 Isolation::ReadCommitted

@@ -20,7 +20,7 @@ pub(super) fn is_about_deletion(name: &str) -> bool {
     name == POLICY || LIMITS.contains(&name)
 }
 
-/// It does not matter whether a topic has a value of its own or from its brokers.
+/// Compares effective values, whether set on the topic or inherited.
 pub(super) fn shortfalls(original: &[ConfigEntry], copy: &[ConfigEntry]) -> Vec<Shortfall> {
     let compare = |entry: &ConfigEntry| {
         let (name, of_original) = (entry.name.clone(), entry.value.clone()?);

@@ -1,5 +1,4 @@
-//! A task that has started: it reads its partitions, and begins again with a new consumer whenever
-//! the source is not as it was.
+//! A running task. It recreates its consumer whenever the source changes.
 
 mod status;
 
@@ -25,7 +24,7 @@ use crate::{POLL_WAIT, RETRY_WAIT};
 const REOPEN_WAIT: Duration = Duration::from_millis(500);
 
 enum State {
-    /// It goes on when a poll is dropped.
+    /// Survives a cancelled poll.
     Opening(AbortOnDropHandle<Result<Opened, Failure>>),
     Reading(Consumer, Watch),
 }

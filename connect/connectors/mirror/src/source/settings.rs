@@ -1,4 +1,4 @@
-//! What a configuration says, in either dialect.
+//! The parsed configuration of either dialect.
 
 use std::time::Duration;
 

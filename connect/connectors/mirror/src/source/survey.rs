@@ -1,4 +1,4 @@
-//! One look at both clusters: which topics to copy, and their copies with configs and ACLs.
+//! Surveys both clusters for topics to copy, and syncs their configs and ACLs.
 
 mod loops;
 

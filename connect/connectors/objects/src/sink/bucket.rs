@@ -46,7 +46,7 @@ impl Bucket {
         Bucket { store, settings, connector: escape(connector).into_owned(), requests, publishing }
     }
 
-    /// Where the ledger and the pieces of a partition lie.
+    /// Returns the directory of a partition's ledger and pieces.
     pub(super) fn folder(&self, partition: &TopicPartition) -> String {
         let (topic, number) = (escape(&partition.topic), partition.partition);
         format!("{}/{}/{topic}/{number}", self.settings.state_dir, self.connector)
@@ -108,7 +108,7 @@ impl Bucket {
         };
         if let Error::Precondition { .. } | Error::AlreadyExists { .. } = error {
             let found = self.read_ledger(folder).await?;
-            // A store also refuses a write while another one is under way.
+            // Stores also reject concurrent writes.
             if found.as_ref().map(|(_, version)| version) != version.as_ref() {
                 return Ok(Outcome::Found(found));
             }

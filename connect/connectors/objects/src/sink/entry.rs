@@ -1,4 +1,4 @@
-//! What is written of a record, and to which folder.
+//! The stored parts of a record and their directory.
 
 use std::borrow::Cow;
 
@@ -13,7 +13,7 @@ use super::settings::{Nulls, Settings};
 const MAX_DIR_BYTES: usize = 640;
 
 pub(super) struct Entry<'a> {
-    /// Its folder is the whole path.
+    /// Its directory is the full path.
     pub(super) place: Cow<'a, Place>,
     /// The value, the key and the headers, as far as they are written.
     pub(super) parts: [Option<Cow<'a, SchemaAndValue>>; 3],

@@ -1,4 +1,4 @@
-//! One file on its way: in its writer, in memory, and in pieces in the store.
+//! A file in progress: in its writer, in memory and in staged pieces.
 
 use std::collections::VecDeque;
 
@@ -11,11 +11,10 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::entry::Mark;
 use super::protocol::StagedFile;
 
-/// About what an open file takes before it has a value, and what the name of a piece takes.
+/// Approximate overhead of an empty open file, and of a piece's name.
 const FILE_BYTES: usize = 2048;
 const NAME_BYTES: usize = 80;
 
-/// Bytes in order.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Chunks {
     chunks: VecDeque<Bytes>,
@@ -68,7 +67,7 @@ pub(super) struct OpenFile {
     writer: FileWriter,
     pub(super) schema: Option<Schema>,
     pub(super) content: Content,
-    /// What the writer has held after its last flush.
+    /// Bytes that the writer retained after its last flush.
     kept: usize,
     /// Whether its unstaged bytes are to go to the store now.
     pub(super) is_spilling: bool,

@@ -1,4 +1,4 @@
-//! The configuration keys of the sinks, beside those of the store, the formats and the layout.
+//! Sink keys other than those of the store, the formats and the layout.
 
 use connect_api::config::ConfigType::{Boolean, Class, List, Long, String as Text};
 use connect_api::config::Importance::{Low, Medium};

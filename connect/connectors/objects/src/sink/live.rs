@@ -9,8 +9,7 @@ use super::keys::CONDITIONAL;
 use super::settings::Settings;
 use crate::store::failure;
 
-/// The bucket can be listed, and a write whose condition cannot hold is refused for that reason.
-/// Nothing stays in the store.
+/// Checks listing and conditional writes, without leaving objects behind.
 pub(super) async fn check(
     store: &dyn ObjectStore,
     settings: &Settings,

@@ -1,4 +1,4 @@
-//! A task gets partitions, and finishes what earlier tasks have left of them.
+//! Opens partitions and completes the work of earlier tasks.
 
 use connect_api::{ConnectError, OpenedPartition, SinkOffsets};
 
@@ -31,8 +31,7 @@ impl Writing {
         Ok(starts)
     }
 
-    /// After an error the worker starts a new task, which does it all again. So this goes on for as
-    /// long as each attempt gets further.
+    /// Retries while attempts make progress, because a restarted task would repeat everything.
     async fn recover(&mut self) -> Result<(), ConnectError> {
         loop {
             let before = self.progress();

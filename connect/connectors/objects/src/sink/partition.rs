@@ -19,7 +19,7 @@ pub(super) struct Partition {
     /// Whether an open file has bytes to stage.
     pub(super) is_spilling: bool,
     folder: String,
-    /// What the names of this writer's pieces begin with.
+    /// Name prefix of this writer's pieces.
     prefix: String,
     kept: Kept,
     /// The files of the claim that have their names. A store that fails now and then might never
@@ -56,7 +56,7 @@ impl Partition {
         self.published.lock().len()
     }
 
-    /// It may fail or be dropped at any point, and goes on from there when it is called again.
+    /// Resumable after a failure or cancellation.
     pub(super) async fn work(&mut self, bucket: &Bucket) -> Result<(), ConnectError> {
         while self.has_work() {
             match self.protocol.step() {

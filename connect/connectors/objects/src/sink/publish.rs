@@ -15,7 +15,6 @@ use crate::store::failure;
 
 const CONCURRENT_PIECES: usize = 4;
 
-/// What has a name in the store.
 #[derive(PartialEq)]
 enum Found {
     Nothing,

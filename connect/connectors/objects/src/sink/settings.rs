@@ -11,12 +11,11 @@ use crate::store::{Cloud, StoreSettings};
 /// S3 allows ten, and three are the sink's own.
 const MAX_TAGS: usize = 7;
 
-/// What happens to a record without a value.
 #[derive(Clone, Debug)]
 pub(super) enum Nulls {
     Report,
     Ignore,
-    /// Its key and headers go to this folder.
+    /// Its key and headers are written to this directory.
     Write(String),
 }
 

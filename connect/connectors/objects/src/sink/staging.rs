@@ -30,7 +30,7 @@ pub(super) type Kept = HashMap<(String, u64), PutPayload>;
 pub(super) struct Staging<'a> {
     pub(super) bucket: &'a Bucket,
     pub(super) folder: &'a str,
-    /// What the names of this writer's pieces begin with.
+    /// Name prefix of this writer's pieces.
     pub(super) prefix: &'a str,
     pub(super) kept: Mutex<&'a mut Kept>,
 }

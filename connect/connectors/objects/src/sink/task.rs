@@ -1,4 +1,4 @@
-//! What the worker calls.
+//! The sink task interface.
 
 use std::time::{Duration, Instant, SystemTime};
 

@@ -12,7 +12,6 @@ pub(super) enum Failure {
     /// deletions, since a starting store may report an existing file as missing.
     #[error("{0}")]
     Store(String),
-    /// A fatal task error.
     #[error(transparent)]
     Task(#[from] ConnectError),
 }

@@ -15,7 +15,6 @@ use crate::store;
 pub(super) struct Link(pub(super) Arc<dyn ObjectStore>);
 
 impl Link {
-    /// Lists all files under a directory.
     pub(super) fn list(
         &self,
         folder: &Path,

@@ -36,13 +36,11 @@ pub(super) fn version(file: &ObjectMeta) -> String {
     }
 }
 
-/// A file that is to be read.
 #[derive(Clone, Debug)]
 pub(super) struct Due {
     pub(super) file: Listed,
     /// Cutoff time of the file's pass.
     pub(super) before_ms: i64,
-    /// Number of records already read.
     pub(super) skip: u64,
     /// Whether the file appeared after its pass.
     pub(super) is_late: bool,

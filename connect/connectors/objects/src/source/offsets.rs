@@ -1,6 +1,6 @@
 //! A task's read progress: committed offsets and those emitted since.
 //!
-//! A file is forgotten only when no upload that started at the same time can still be running. A
+//! A file is forgotten only when no upload that started at its timestamp can still be running. A
 //! task that tracks too many newer files waits.
 
 use std::collections::HashMap;
@@ -18,7 +18,6 @@ use super::tracked::Tracked;
 /// A source partition and its offset.
 pub(super) type Place = (Arc<OffsetMap>, OffsetMap);
 
-/// Limits on the number of tracked files.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Limits {
     /// Files a stream retains regardless of age, while its task has capacity.
@@ -108,7 +107,6 @@ impl Offsets {
         self.room.checked_sub(1).map(|room| self.room = room).is_some()
     }
 
-    /// Records a file's read progress.
     pub(super) fn advance(&mut self, due: &Due, progress: Progress) -> Place {
         let Listed { stream, rank, version, .. } = &due.file;
         if let Some(stream) = self.streams.get_mut(stream).filter(|_| !due.has_own_offset()) {

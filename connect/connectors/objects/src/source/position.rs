@@ -18,7 +18,6 @@ const EARLIER_BEFORE: &str = "earlier_modified_before";
 const RECORDS: &str = "records";
 const COMPLETE: &str = "complete";
 
-/// Read progress within a file.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Progress {
     pub(super) records: u64,
@@ -53,7 +52,6 @@ pub(super) struct Position {
     progress: Progress,
 }
 
-/// The action to take for a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Turn {
     Read,

@@ -29,7 +29,6 @@ const BACKOFF: Backoff = Backoff::from_millis(200, 10_000);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Status {
     Reading,
-    /// All files have been read.
     AtEnd,
     NoFiles(String),
     Failing(String),

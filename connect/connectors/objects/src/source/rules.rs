@@ -5,7 +5,6 @@ use regex::Regex;
 
 #[derive(Debug)]
 pub(super) struct Rules {
-    /// The distinct topics.
     pub(super) topics: Vec<Str>,
     /// Patterns with their topic indexes.
     pub(super) expressions: Vec<(Regex, usize)>,

@@ -70,7 +70,6 @@ impl Selection {
         })
     }
 
-    /// The topics, if the configuration names them.
     pub(super) fn topics(&self) -> Option<&[Str]> {
         match &self.names {
             Names::OfSink(..) => None,

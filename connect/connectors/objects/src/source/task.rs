@@ -18,7 +18,6 @@ use super::reader::{Reader, Status};
 use super::settings::Settings;
 use crate::store::Cloud;
 
-/// Poll timeout.
 const POLL: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Default)]

@@ -21,7 +21,6 @@ use object_store::ObjectStore;
 
 pub(crate) use self::error::failure;
 
-/// Timeout for live validation.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +40,6 @@ impl Cloud {
         keys.into_iter().chain(http::keys(self)).fold(ConfigDef::new(), ConfigDef::define)
     }
 
-    /// The key that names the bucket.
     pub(crate) fn bucket_key(self) -> &'static str {
         match self {
             Cloud::S3 => s3::BUCKET,
@@ -70,7 +68,6 @@ impl Cloud {
     }
 }
 
-/// The bucket and its credentials.
 #[derive(Clone, Debug)]
 pub(crate) struct StoreSettings {
     cloud: Cloud,

@@ -1,5 +1,5 @@
-//! The regular expressions of a schema. Neither compiling nor matching can be stopped, so time is
-//! reserved for them.
+//! Regular expressions of a schema. Compiling and matching are uninterruptible, so time is reserved
+//! up front.
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Protobuf's JSON mapping. The first message of a file is written; any is read.
+//! Protobuf's JSON mapping. Encodes the first message of a file, and decodes any of them.
 
 mod order;
 mod read;

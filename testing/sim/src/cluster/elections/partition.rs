@@ -12,7 +12,7 @@ pub(super) struct Partition {
     pub(super) replicas: Vec<i32>,
     isr: Vec<i32>,
     elr: Vec<i32>,
-    /// Replicas that have got another disk and were not in sync since.
+    /// Replicas that have not been in sync since their disk was replaced.
     pub(super) emptied: BTreeSet<i32>,
 }
 
@@ -43,7 +43,7 @@ impl From<&PartitionImage> for Partition {
 }
 
 impl Partition {
-    /// Whether a replica may lack what others have that were in sync.
+    /// Returns whether a replica may lack records held by former ISR members.
     pub(super) fn may_lack(&self, replica: i32) -> bool {
         !self.isr.contains(&replica) && !self.elr.contains(&replica)
     }
@@ -54,7 +54,7 @@ impl Partition {
         is_empty(&replica) && !self.replicas.iter().all(is_empty)
     }
 
-    /// Takes a committed change over.
+    /// Applies a committed change.
     pub(super) fn apply(&mut self, change: &PartitionChange) {
         self.partition_epoch += 1;
         for id in change.isr.iter().flatten() {

@@ -1,4 +1,4 @@
-//! What a member of a group asks, by the classic protocol.
+//! Group member requests in the classic protocol.
 
 use std::collections::BTreeMap;
 
@@ -13,10 +13,10 @@ use crate::cluster::message::{Ask, GroupAnswer, GroupOffsets, Message};
 use crate::cluster::transaction_message::TransactionMessage;
 
 const GROUP: usize = 0;
-/// How long a join is waited for: a rebalance waits for the other members.
+/// JoinGroup timeout. A rebalance waits for the other members.
 const REBALANCE_MS: u64 = 2_000;
 
-/// Who a member is; at first it is nobody.
+/// A member's identity, initially empty.
 #[derive(Debug, Clone)]
 pub(crate) struct Membership {
     id: Str,
@@ -48,7 +48,7 @@ impl Brokers {
         self.ask(((OFFSETS_TOPIC, 0), timeout_ms), request, read).await
     }
 
-    /// Joins under the id that `member` has, or under a new one if the group does not know that.
+    /// Joins with the id of `member`, or a new id if the group does not know it.
     pub(crate) async fn join(&self, member: &mut Membership) -> Result<JoinAnswer, ErrorCode> {
         let read = |answer| match answer {
             Message::GroupAnswered { told: GroupAnswer::Joined(answer), .. } => {
@@ -67,7 +67,7 @@ impl Brokers {
         }
     }
 
-    /// Returns the member's share of `count` things, which the leader deals out in turn.
+    /// Returns the member's share of `count` items, which the leader assigns round-robin.
     pub(crate) async fn sync(
         &self,
         joined: JoinAnswer,
@@ -103,7 +103,7 @@ impl Brokers {
         self.ask_group(Ask::CommitAll(member.offsets(offsets)), code).await
     }
 
-    /// What the group has committed, once no open transaction can change it; 0 for nothing.
+    /// Returns the group's stable committed offset, or 0 if there is none.
     pub(crate) async fn committed(&self, of: &TopicPartition) -> Result<i64, ErrorCode> {
         let request = |Header { id, key, .. }| {
             let (group, partition) = (group_name(GROUP), (of.topic.clone(), of.partition));

@@ -2,8 +2,8 @@
 //! [`Brokers::advance`]. A client that is not polled is frozen, and one that is dropped is killed;
 //! what it has sent still arrives.
 //!
-//! `request` sends until there is an answer; `reading`, `writing` and `group` are what a consumer,
-//! a producer and a member ask.
+//! `request` retries until it gets a response. `reading`, `writing` and `group` implement consumer,
+//! producer and member requests.
 
 mod group;
 mod reading;
@@ -27,7 +27,7 @@ pub(crate) use group::Membership;
 pub(crate) use reading::Fetched;
 pub(crate) use writing::{Writer, partition_of};
 
-/// All remote clients have this one address in the network.
+/// The network address shared by all remote clients.
 const CLIENT: usize = 0;
 const DRIZZLE: Weather = Weather { lost: 5, twice: 5, late: 5 };
 
@@ -35,7 +35,6 @@ const DRIZZLE: Weather = Weather { lost: 5, twice: 5, late: 5 };
 pub(crate) struct Brokers(Rc<RefCell<World>>);
 
 impl Brokers {
-    /// Starts a cluster that will have these topics.
     pub(crate) fn start(
         seed: u64,
         topics: Vec<Str>,
@@ -52,7 +51,7 @@ impl Brokers {
         Ok(Brokers(Rc::new(RefCell::new(world))))
     }
 
-    /// Lets time pass. Fails when the cluster breaks a promise.
+    /// Advances simulated time. Fails on an invariant violation.
     pub(crate) fn advance(&self, ms: u64) -> Result<(), String> {
         let world = &mut *self.0.borrow_mut();
         let until = world.now + ms;
@@ -73,7 +72,7 @@ impl Brokers {
         self.0.borrow().say(what);
     }
 
-    /// From now on brokers fail, and messages are lost, late or repeated.
+    /// Starts injecting broker failures and message loss, delay and duplication.
     pub(crate) fn begin_faults(&self) {
         let mut world = self.0.borrow_mut();
         world.network.weather = DRIZZLE;
@@ -84,7 +83,7 @@ impl Brokers {
         self.0.borrow_mut().heal()
     }
 
-    /// What keeps the cluster from being whole and at rest, such as a transaction that is open.
+    /// Describes why the cluster is not yet healthy and idle, such as an open transaction.
     pub(crate) fn open_ends(&self) -> Option<String> {
         self.0.borrow().open_ends()
     }
@@ -100,8 +99,8 @@ impl Brokers {
         world.plan.app_topics.iter().filter_map(id).collect()
     }
 
-    /// From now on a changelog is compacted only while it ends where [`Brokers::commit_ends_at`]
-    /// has said.
+    /// Restricts compaction to changelogs that end at the offset given to
+    /// [`Brokers::commit_ends_at`].
     pub(crate) fn compact_only_whole_commits(&self) {
         self.0.borrow_mut().commit_ends = Some(BTreeMap::new());
     }

@@ -1,4 +1,4 @@
-//! What a consumer of committed records asks.
+//! Requests of a `read_committed` consumer.
 
 use protocol::{ErrorCode, TopicPartition};
 use streams::Input;
@@ -9,10 +9,9 @@ use crate::cluster::message::Message;
 use crate::cluster::transaction_message::{Stable, TransactionMessage};
 use crate::cluster::transaction_reader::pick;
 
-/// A part of a partition.
 pub(crate) struct Fetched {
     pub(crate) records: Vec<Input>,
-    /// Where it is read on.
+    /// The next fetch offset.
     pub(crate) next: i64,
     /// The last stable offset.
     pub(crate) stable: i64,

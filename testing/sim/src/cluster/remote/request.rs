@@ -1,4 +1,4 @@
-//! A request to the leader of a partition, sent again until it has an answer that is final.
+//! Requests to a partition leader, retried until the response is final.
 
 use std::task::Poll;
 
@@ -9,13 +9,12 @@ use crate::cluster::client::Kind;
 use crate::cluster::message::{GroupAnswer, Key, Message};
 use crate::cluster::transaction_message::TransactionMessage;
 
-/// How long an answer is waited for.
+/// Request timeout.
 pub(super) const ANSWER_MS: u64 = 400;
 const RETRY_MS: u64 = 25;
-/// An answer that so many later requests have overtaken is waited for by nobody.
+/// Responses older than this many requests are no longer awaited.
 const KEPT_ANSWERS: u64 = 300;
 
-/// What a request says about itself and its partition.
 #[derive(Clone, Copy)]
 pub(super) struct Header {
     pub(super) id: u64,
@@ -24,10 +23,10 @@ pub(super) struct Header {
 }
 
 impl Brokers {
-    /// Waits until `probe` gives something.
+    /// Waits until `probe` returns `Some`.
     async fn until<T>(&self, mut probe: impl FnMut() -> Option<T>) -> T {
         std::future::poll_fn(|context| {
-            // No event wakes anybody: all are polled again and again.
+            // There are no wakeup events, so all futures are polled continuously.
             context.waker().wake_by_ref();
             probe().map_or(Poll::Pending, Poll::Ready)
         })
@@ -39,7 +38,7 @@ impl Brokers {
         self.until(|| (self.now() >= end).then_some(())).await;
     }
 
-    /// `read` gives `None` for an answer of another kind.
+    /// `read` returns `None` for a response of another type.
     pub(super) async fn ask<T>(
         &self,
         (partition, timeout_ms): ((&str, i32), u64),
@@ -108,7 +107,7 @@ pub(super) fn unless_error(code: ErrorCode) -> Result<(), ErrorCode> {
     if code == ErrorCode::NONE { Ok(()) } else { Err(code) }
 }
 
-/// Reads a group's answer that is only a code.
+/// Reads a group response that contains only an error code.
 pub(super) fn code(answer: Message) -> Option<Result<(), ErrorCode>> {
     let Message::GroupAnswered { told: GroupAnswer::Code(code), .. } = answer else { return None };
     Some(unless_error(code))

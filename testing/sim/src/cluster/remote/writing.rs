@@ -15,9 +15,9 @@ use crate::cluster::message::Message;
 use crate::cluster::transaction_message::{Ask, TransactionMessage, Within};
 use crate::cluster::{APP_PARTITIONS, OFFSETS_TOPIC};
 
-/// Ids of producers without transactions begin here, far from those that the controller gives.
+/// First id of non-transactional producers, far from the ids that the controller allocates.
 const PLAIN_IDS: i64 = 1 << 40;
-/// Of a batch. Few, so that faults come between the records of one commit.
+/// Kept small so that faults occur between the records of one commit.
 const BATCH_RECORDS: usize = 5;
 
 pub(crate) struct Writer {
@@ -72,7 +72,6 @@ impl Writer {
         Some(Within { name, producer: self.producer, adds: true })
     }
 
-    /// Adds offsets to the transaction.
     pub(crate) async fn send_offsets(
         &self,
         member: &Membership,

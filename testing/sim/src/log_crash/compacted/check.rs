@@ -1,4 +1,4 @@
-//! What must be in the log, whatever was compacted away.
+//! Log invariants that compaction must preserve.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +32,8 @@ impl Run {
         }
     }
 
-    /// Whether each decided record was committed, and where the first transaction begins that runs.
+    /// Returns whether each decided record was committed, and the first offset of the earliest open
+    /// transaction.
     fn outcomes(&self) -> (BTreeMap<i64, bool>, Option<i64>) {
         let (mut outcomes, mut running) = (BTreeMap::new(), BTreeMap::<i64, Vec<i64>>::new());
         for (offset, written) in (0..).zip(&self.written) {
@@ -50,7 +51,7 @@ impl Run {
         (outcomes, running.values().filter_map(|offsets| offsets.first()).copied().min())
     }
 
-    /// The records that are there and decided, as consumers see them that read committed ones.
+    /// Returns the decided records visible to a `read_committed` consumer.
     fn seen(&self, outcomes: &BTreeMap<i64, bool>) -> Result<BTreeSet<i64>, String> {
         let end = self.log.end_offset();
         let aborted = self.log.aborted_between(0, end).run(false).map_err(text)?;

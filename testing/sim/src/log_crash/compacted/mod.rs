@@ -1,8 +1,7 @@
-//! A compacted log through crashes, while much time passes: producers are forgotten, and markers
-//! go.
+//! Crash simulation of a compacted log, long enough for producers and markers to expire.
 //!
-//! Whatever a crash takes, the newest committed record of each key is there, none of an aborted
-//! transaction is read, and no transaction that has ended runs again.
+//! After any crash, each key's latest committed record is present, aborted records are invisible,
+//! and no completed transaction reopens.
 
 mod check;
 
@@ -21,13 +20,13 @@ const RULES: CompactionRules = CompactionRules {
 };
 /// `producer.id.expiration.ms`.
 const EXPIRATION_MS: i64 = 300;
-/// Producers that write at the same time.
+/// Number of concurrent producers.
 const PRODUCERS: usize = 3;
 const KEYS: u32 = 10;
-/// Room for all keys.
+/// Large enough for all keys.
 const KEY_BYTES: usize = 10_000;
 
-/// What is at an offset: each batch has one record.
+/// The entry at an offset. Each batch has one record.
 #[derive(Debug, Clone, Copy)]
 enum Written {
     Record { producer: Option<i64>, key: u32 },
@@ -45,12 +44,12 @@ struct Run {
     durable: i64,
     producers: [i64; PRODUCERS],
     next_producer: i64,
-    /// Of the disk, before the power fails.
+    /// The last disk call before the power fails.
     last_call: u64,
     report: Report,
 }
 
-/// Runs it for so many steps, and adds to the report what was done.
+/// Runs the scenario for `steps` steps and adds its statistics to `report`.
 pub fn run(seed: u64, steps: u32, report: &mut Report) -> Result<(), (u32, String)> {
     let mut run = Run::new(seed, *report).map_err(|what| (0, what))?;
     for step in 0..steps {
@@ -84,7 +83,7 @@ impl Run {
         })
     }
 
-    /// One in ten begins shortly before the power fails.
+    /// One step in ten starts shortly before a power failure.
     fn step(&mut self) -> Result<(), String> {
         if self.random.u8(..10) == 0 {
             self.last_call = self.disk.calls() + self.random.u64(1..60);
@@ -120,7 +119,7 @@ impl Run {
 
     fn append_record(&mut self) -> Result<(), String> {
         let key = self.random.u32(..KEYS);
-        // Some are of no transaction.
+        // Some records are non-transactional.
         let producer = self.producers.get(self.random.usize(..=PRODUCERS)).copied();
         let batch = self.record(producer, key).map_err(text)?;
         self.append(&batch, Written::Record { producer, key })
@@ -136,8 +135,7 @@ impl Run {
         Batch::parse(&builder.build()?)
     }
 
-    /// Ends a transaction, if there is one. The producer may never come back, and another one write
-    /// in its place.
+    /// Ends a transaction, if any. A new producer may then replace this one.
     fn append_marker(&mut self) -> Result<(), String> {
         let (index, is_commit) = (self.random.usize(..PRODUCERS), self.random.bool());
         let producer = self.producers[index];
@@ -152,7 +150,7 @@ impl Run {
     }
 
     fn append(&mut self, batch: &Batch, written: Written) -> Result<(), String> {
-        // Even where it fails all of it may be in the file.
+        // A failed append may still have been fully written.
         self.written.push(written);
         self.log.append(batch, 0, None, self.now_ms).map(drop).map_err(text)
     }

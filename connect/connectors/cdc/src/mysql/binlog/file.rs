@@ -1,4 +1,4 @@
-//! Opens a file of the log, and checks that it is the one that the offset is in.
+//! Opens a binlog file and verifies that it matches the stored offset.
 
 use futures_util::StreamExt;
 use mysql_async::binlog::events::BinlogEventHeader;
@@ -10,7 +10,7 @@ use crate::mysql::{Options, events};
 use crate::position::Place;
 use crate::settings::{Settings, SnapshotMode};
 
-/// A sign of life each five seconds, and MariaDB's own events for the beginning of a transaction.
+/// Enables five-second heartbeats and MariaDB's native transaction start events.
 const SETUP: &str = "SET @master_heartbeat_period = 5000000000, @source_heartbeat_period = 5000000000, @mariadb_slave_capability = 4";
 
 pub(super) async fn open(
@@ -29,7 +29,7 @@ pub(super) fn ended() -> Failure {
     Failure::Passing("the server has ended the replication".to_owned())
 }
 
-/// When the file was created, which is the time of its first event.
+/// Returns the file's creation time, which is that of its first event.
 pub(super) fn creation(
     file: &str,
     expected: Option<u64>,
@@ -44,8 +44,8 @@ pub(super) fn creation(
     Ok(created)
 }
 
-/// If the log is to be read: checks that the server has the place, and gives it with the time at
-/// which its file was created.
+/// If the binlog will be read, checks that the server has the position. Returns it with the file's
+/// creation time.
 pub(in crate::mysql) async fn check(
     settings: &Settings,
     options: &Options,

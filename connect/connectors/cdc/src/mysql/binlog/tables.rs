@@ -1,4 +1,4 @@
-//! The tables that the log has described. It does so in each transaction, and mostly says the same.
+//! Cache of table map events, which repeat in every transaction and rarely change.
 
 use std::collections::HashMap;
 
@@ -14,7 +14,7 @@ use crate::mysql::{Options, catalog, versioned};
 use crate::selection::TableName;
 use crate::settings::Settings;
 
-/// A table gets a new number whenever the server opens it.
+/// Cache limit. A table gets a new id whenever the server opens it.
 const MAX_TABLES: usize = 10_000;
 
 pub(super) struct Tables<'a> {
@@ -36,7 +36,7 @@ impl<'a> Tables<'a> {
         Tables { settings, options, dialect, has_lower_case_names, known: HashMap::new() }
     }
 
-    /// Between two transactions.
+    /// Clears an oversized cache. Call only between transactions.
     pub(super) fn forget_if_many(&mut self) {
         if self.known.len() > MAX_TABLES {
             self.known.clear();
@@ -70,8 +70,8 @@ impl<'a> Tables<'a> {
         self.settings.selection.has_table(name)
     }
 
-    /// The log does not describe a table that is truncated, so the catalog has to. None if there is
-    /// to be no record.
+    /// Describes a truncated table from the catalog, since the binlog does not. Returns `None` if
+    /// no record is needed.
     pub(super) async fn truncated(&self, mut name: TableName) -> Result<Option<Captured>, Failure> {
         if self.settings.skipped.contains(&Operation::Truncate) || !self.is_captured(&name)? {
             return Ok(None);

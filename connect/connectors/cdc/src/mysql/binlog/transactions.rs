@@ -1,4 +1,4 @@
-//! From the events of the log to changes and positions.
+//! Converts binlog events to changes and positions.
 
 mod open;
 mod rows;
@@ -22,11 +22,11 @@ pub(super) struct Transactions<'a> {
     server: Option<u64>,
     file: String,
     created: Option<u64>,
-    /// The file that the log has announced, and the place where it begins.
+    /// File and start position from the last rotate event.
     next_file: Option<(String, u64)>,
-    /// Where the last event ends. Events have only the low 32 bits of it.
+    /// End position of the last event. Events carry only the low 32 bits.
     end: u64,
-    /// Before it, the driver does not know whether events end with a checksum.
+    /// Whether the format event was seen, which tells the driver if events have checksums.
     has_format: bool,
     open: Open,
 }
@@ -135,8 +135,8 @@ impl<'a> Transactions<'a> {
         self.end.saturating_sub(header.event_size().into())
     }
 
-    /// A replica cannot ask for a place beyond 4 GiB. There, the steps go on from the last place
-    /// before it.
+    /// Advances the position. Replicas cannot seek beyond 4 GiB, so steps then count from the last
+    /// position below it.
     fn move_to(&self, pos: u64, output: &mut Output) {
         if pos <= u32::MAX.into() {
             output.move_to(Place::Binlog {

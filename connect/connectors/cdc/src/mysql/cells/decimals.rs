@@ -1,8 +1,8 @@
-//! Decimal numbers as the log has them.
+//! Decoding of binlog decimals.
 
 use std::fmt::Write;
 
-/// The bytes that so many decimal digits take.
+/// Encoded size in bytes, by number of digits.
 const DIGIT_BYTES: [usize; 10] = [0, 1, 1, 2, 2, 3, 3, 4, 4, 4];
 
 pub(super) fn length(precision: usize, scale: usize) -> Option<usize> {
@@ -19,7 +19,7 @@ fn groups(precision: usize, scale: usize) -> Option<impl Iterator<Item = usize>>
     Some(all.filter(|digits| *digits > 0))
 }
 
-/// The first bit is set unless the number is negative, and then all others are inverted.
+/// Decodes a decimal. A clear first bit means negative, with all other bits inverted.
 pub(in crate::mysql) fn decimal(bytes: &[u8], precision: usize, scale: usize) -> Option<String> {
     let mask = if bytes.first()? & 0x80 == 0 { 0xff } else { 0 };
     let mut bytes = bytes

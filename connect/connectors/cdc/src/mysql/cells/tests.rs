@@ -24,7 +24,7 @@ proptest! {
     }
 
     #[test]
-    fn a_cell_is_a_part_of_its_row(bytes in prop::collection::vec(any::<u8>(), 0..40), a in 0usize..12, b in 0usize..12) {
+    fn cell_stays_within_its_row(bytes in prop::collection::vec(any::<u8>(), 0..40), a in 0usize..12, b in 0usize..12) {
         for kind in [Kind::Time(a), Kind::DateTime(a), Kind::Timestamp(a), Kind::Date, Kind::Decimal { precision: a, scale: b }, Kind::Enum(Vec::new()), Kind::Json] {
             let field = Field { name: String::new(), kind, charset: Charset::Utf8, is_required: false, width: b };
             let mut input = Cursor(bytes.clone().into());

@@ -1,4 +1,4 @@
-//! Makes Connect's values. A snapshot has them as text, the log as numbers and bytes.
+//! Conversion of snapshot text and binlog data to Connect values.
 
 use bytes::Bytes;
 use connect_api::{Struct, Type, Value};
@@ -41,8 +41,8 @@ impl Field {
         }
     }
 
-    /// Takes days for a date, else microseconds. A date with zeros is none; it becomes null or, in
-    /// a required column, 1970.
+    /// Converts days (dates) or microseconds. A zero date, `None`, becomes null, or the epoch if
+    /// the column is required.
     pub(in crate::mysql) fn time(&self, form: &Form, number: Option<i64>) -> Option<Value> {
         let Some(number) = number.or(self.is_required.then_some(0)) else {
             return Some(Value::Null);
@@ -54,7 +54,7 @@ impl Field {
         }
     }
 
-    /// For the kinds that have the same bytes in a snapshot and in the log.
+    /// Converts types that are encoded identically in snapshots and the binlog.
     pub(in crate::mysql) fn read_bytes(&self, form: &Form, bytes: Bytes) -> Option<Value> {
         match (&self.kind, form) {
             (Kind::Bit(1), _) => Some(Value::Boolean(*bytes.first()? != 0)),
@@ -78,7 +78,7 @@ impl Field {
     }
 }
 
-/// From `007.50` to `7.50`, as the log has it.
+/// Strips ZEROFILL padding (`007.50` to `7.50`) to match the binlog.
 fn without_zero_fill(text: &str) -> &str {
     let is_padding = |pair: &&[u8]| pair[0] == b'0' && pair[1].is_ascii_digit();
     &text[text.as_bytes().windows(2).take_while(is_padding).count()..]
@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_decimal_loses_the_zeros_that_fill_it() {
+    fn strips_zerofill_from_decimal() {
         assert_eq!(
             ["007.50", "000.05", "000", "-0.5"].map(without_zero_fill),
             ["7.50", "0.05", "0", "-0.5"]

@@ -1,11 +1,10 @@
-//! `CREATE TABLE ... SELECT`. Where the server logs its rows, it logs the statement without the
-//! query.
+//! `CREATE TABLE ... SELECT`. With row logging, the server logs the statement without its query.
 
 use super::words::{Token, Words};
 use crate::selection::TableName;
 
 impl Words<'_> {
-    /// After `CREATE`: the table, if it is not temporary and a query fills it.
+    /// Parses the text after `CREATE`. Returns the table if it is permanent and filled by a query.
     pub(super) fn filled_table(mut self, database: &str) -> Option<TableName> {
         self.skip(&["OR", "REPLACE"]);
         self.next().filter(|token| token.is_one_of(&["TABLE"]))?;

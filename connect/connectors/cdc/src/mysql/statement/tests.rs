@@ -11,7 +11,7 @@ fn table(namespace: &str, name: &str) -> TableName {
 }
 
 #[test]
-fn statements_are_read_as_people_type_them() {
+fn parses_statement_variants() {
     assert_eq!(
         read("/* app */ truncate -- why\n Table orders", "shop"),
         Statement::Truncate(table("shop", "orders"))
@@ -32,7 +32,7 @@ fn statements_are_read_as_people_type_them() {
 }
 
 #[test]
-fn a_comment_that_the_server_runs_is_read() {
+fn parses_executable_comments() {
     for sql in [
         "/*!40000 TRUNCATE t */",
         "/*M!100100 TRUNCATE*/ /*! TABLE */ t",
@@ -78,7 +78,7 @@ proptest! {
     #![proptest_config(crate::seeded())]
 
     #[test]
-    fn any_name_may_stand_in_quotes(namespace in "[a`\".#/* ž-]{1,6}", name in "[a`\".#/* ž-]{1,6}") {
+    fn parses_quoted_identifiers(namespace in "[a`\".#/* ž-]{1,6}", name in "[a`\".#/* ž-]{1,6}") {
         let sql = format!("TRUNCATE {}.{}", crate::mysql::session::quote(&namespace), crate::mysql::session::quote(&name));
         prop_assert_eq!(read(&sql, "shop"), Statement::Truncate(table(&namespace, &name)));
         prop_assert_eq!(read(&format!("SELECT {name}"), "shop"), Statement::Other);

@@ -1,15 +1,15 @@
-//! The words of a statement, and the tables that they name.
+//! SQL tokenizer and table name extraction.
 
 use crate::selection::TableName;
 
-/// What may stand between the verb and the table.
+/// Keywords allowed between the verb and the table.
 const FILLERS: [&str; 8] =
     ["TABLE", "INTO", "FROM", "IGNORE", "LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "QUICK"];
 
 const BEFORE_TABLE: [&str; 4] = ["JOIN", "STRAIGHT_JOIN", "FROM", "USING"];
 const AFTER_TABLES: [&str; 4] = ["SET", "WHERE", "ORDER", "RETURNING"];
 
-/// Of one statement. The server joins at most 61, and a `DELETE` may name each twice.
+/// Limit per statement. The server joins at most 61 tables, and a `DELETE` may name each twice.
 const MAX_TABLES: usize = 256;
 
 /// Bits of `sql_mode`.
@@ -19,7 +19,7 @@ const NO_BACKSLASH_ESCAPES: u64 = 1 << 20;
 pub(super) enum Token<'a> {
     Bare(&'a str),
     Quoted(String),
-    /// A text in single quotes is the sign `'`.
+    /// Punctuation. A string literal is represented as `'`.
     Sign(char),
 }
 
@@ -47,8 +47,8 @@ impl Token<'_> {
 pub(super) struct Words<'a>(pub(super) &'a str, pub(super) u64);
 
 impl<'a> Words<'a> {
-    /// The server runs what is in `/*!80000 ... */`. Where it is too old for that, it logs a plain
-    /// comment.
+    /// Skips whitespace and comments, but enters `/*!80000 ... */`. A server too old to execute
+    /// that logs a plain comment.
     fn skip_blanks(&mut self) {
         loop {
             self.0 = self.0.trim_start();
@@ -95,8 +95,7 @@ impl<'a> Words<'a> {
         }
     }
 
-    /// What is before and after the closing quote. A backslash escapes a quote in a text, and not
-    /// in a name.
+    /// Splits at the closing quote. Backslash escapes apply in strings but not identifiers.
     fn split_at_quote(self, rest: &'a str, quote: char) -> Option<(&'a str, &'a str)> {
         let is_name = quote == '`' || quote == '"' && self.1 & ANSI_QUOTES != 0;
         let has_escapes = !is_name && self.1 & NO_BACKSLASH_ESCAPES == 0;
@@ -108,12 +107,12 @@ impl<'a> Words<'a> {
         Some((&rest[..rest.len() - after.len() - 1], after))
     }
 
-    /// The next word in upper case; empty if there is none.
+    /// Returns the next word in upper case, or an empty string.
     pub(super) fn keyword(&mut self) -> String {
         self.next().and_then(Token::name).unwrap_or_default().to_ascii_uppercase()
     }
 
-    /// The next of these keywords that is not in parentheses; empty if there is none.
+    /// Returns the next of `keywords` outside parentheses, or an empty string.
     pub(super) fn find_outer(&mut self, keywords: &[&str]) -> String {
         let mut depth = 0;
         let found = std::iter::from_fn(|| self.next()).find(|token| {
@@ -127,7 +126,7 @@ impl<'a> Words<'a> {
         Some(std::iter::from_fn(|| self.next()).last()?.name()?.to_lowercase())
     }
 
-    /// The table that comes next.
+    /// Parses the next table name.
     pub(super) fn table(mut self, database: &str) -> Option<TableName> {
         let is_filler = |token: &Token<'_>| token.is_one_of(&FILLERS) || token.nesting() > 0;
         let first = std::iter::from_fn(|| self.next()).find(|token| !is_filler(token))?.name()?;
@@ -138,7 +137,7 @@ impl<'a> Words<'a> {
         })
     }
 
-    /// Each name of an `UPDATE` or `DELETE` that stands where a table may.
+    /// Returns every name in a table position of an `UPDATE` or `DELETE`.
     pub(super) fn joined_tables(mut self, database: &str) -> Vec<TableName> {
         let (mut tables, mut depth) = (Vec::from_iter(self.table(database)), 0);
         while let Some(token) = self.next().filter(|_| tables.len() < MAX_TABLES) {

@@ -16,7 +16,7 @@ fn read(bytes: &[u8]) -> Result<Description, Failure> {
 }
 
 #[test]
-fn a_table_is_described_only_with_the_names_of_its_columns() {
+fn table_map_requires_column_names() {
     let table = read(&EVENT).unwrap();
     let fields: Vec<_> = table
         .fields
@@ -38,7 +38,7 @@ proptest! {
     #![proptest_config(crate::seeded())]
 
     #[test]
-    fn the_key_of_a_damaged_event_has_only_its_columns(damage in prop::collection::vec((0..EVENT.len(), any::<u8>()), 1..3)) {
+    fn key_of_corrupt_event_uses_only_existing_columns(damage in prop::collection::vec((0..EVENT.len(), any::<u8>()), 1..3)) {
         let mut bytes = EVENT;
         damage.into_iter().for_each(|(index, byte)| bytes[index] = byte);
         if let Ok(table) = read(&bytes) {

@@ -28,7 +28,7 @@ fn chosen(identity: &str, [columns, primary]: [&str; 2], stored: &str) -> String
 }
 
 #[test]
-fn the_stored_key_counts_where_the_catalog_cannot_know() {
+fn falls_back_to_stored_key() {
     for (case, identity, catalog, stored, expected) in [
         ("dropped", "abc", ["", ""], "ba", "ba"),
         ("dropped, with the order of the key", "ab", ["", ""], "ba", "ba"),

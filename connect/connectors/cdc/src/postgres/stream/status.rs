@@ -1,4 +1,4 @@
-//! The messages that confirm a place to the server.
+//! Standby status updates.
 
 use bytes::BufMut;
 use postgres_protocol::message::frontend::CopyData;
@@ -11,7 +11,7 @@ use crate::position::Place;
 use crate::postgres::{self, EPOCH_US};
 
 impl Stream<'_> {
-    /// It also shows the server that a task that is paused or slow is alive.
+    /// Confirms the committed LSN. Also serves as a keepalive for a paused or slow task.
     pub(super) async fn confirm(
         &mut self,
         output: &Output,

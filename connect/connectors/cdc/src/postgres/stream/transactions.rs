@@ -1,4 +1,4 @@
-//! From the messages of `pgoutput` to changes and positions.
+//! Converts `pgoutput` messages to changes and positions.
 
 use std::collections::HashMap;
 use std::fmt::Write;
@@ -16,8 +16,7 @@ use crate::postgres::wire::Connection;
 use crate::postgres::{self, Options, catalog, key};
 use crate::settings::Settings;
 
-/// The server describes a table once for each connection, so a new connection is the way to forget
-/// those that were dropped.
+/// Relations are sent once per connection, so evicting dropped ones requires a reconnect.
 const MAX_RELATIONS: usize = 100_000;
 
 pub(super) struct Transactions<'a> {
@@ -33,7 +32,7 @@ pub(super) struct Transactions<'a> {
 struct Open {
     id: u32,
     time_us: i64,
-    /// The beginning of each `source.sequence`.
+    /// Prefix of `source.sequence`.
     sequence: String,
     origin: [Value; 2],
 }
@@ -55,13 +54,13 @@ impl<'a> Transactions<'a> {
         }
     }
 
-    /// Only between transactions: the server would send an open one again.
+    /// Checks only between transactions, because the server would resend an open one.
     pub(super) async fn has_table_to_publish(&mut self) -> Result<bool, Failure> {
         let (Some(published), None) = (&mut self.published, &self.open) else { return Ok(false) };
         published.lacks_table(self.settings, &mut self.session).await
     }
 
-    /// The server reads from further back than it was asked to send, and says so.
+    /// Advances to `lsn`. The server may report an LSN before the requested start.
     pub(super) fn all_sent_before(&self, lsn: u64, output: &mut Output) {
         if self.open.is_none() {
             output.move_to(Place::Lsn(lsn.max(postgres::lsn(output))));
@@ -138,7 +137,7 @@ impl<'a> Transactions<'a> {
             return Ok(());
         };
         let change = read(captured)?;
-        // With its exact size, the text is neither grown nor shrunk.
+        // Allocate the exact size to avoid reallocation.
         let digits = lsn.checked_ilog10().unwrap_or(0) as usize + 1;
         let mut sequence = String::with_capacity(open.sequence.len() + digits + 2);
         write!(sequence, "{}{lsn}\"]", open.sequence).ok();

@@ -9,7 +9,7 @@ fn quoted(item: &Option<String>) -> String {
 }
 
 #[test]
-fn values_are_read_as_the_server_writes_them() {
+fn parses_server_text_formats() {
     assert_eq!(array("[0:1][1:1]={{1},{NULL}}"), Some(vec![Some("1".to_owned()), None]));
     assert_eq!(bits("0100000001"), [1, 1]);
     assert_eq!(time_in_utc("01:00:00.5+02:30").unwrap(), "22:30:00.5Z");
@@ -32,7 +32,7 @@ proptest! {
     }
 
     #[test]
-    fn bytes_and_intervals_come_back(bytes: Vec<u8>, counts: [i32; 5], us in -59_999_999i64..60_000_000) {
+    fn bytes_and_intervals_round_trip(bytes: Vec<u8>, counts: [i32; 5], us in -59_999_999i64..60_000_000) {
         prop_assert_eq!(unhex(crate::mapping::hex(&bytes).as_bytes()), Some(bytes));
         let [a, b, c, d, e] = counts.map(i64::from);
         let interval = Interval([a, b, c, d, e, us]);
@@ -40,7 +40,7 @@ proptest! {
     }
 
     #[test]
-    fn no_text_gives_more_items_than_it_has_characters(text in "[{}\",\\\\=>PTYMS0-9:+ž' -]{0,24}") {
+    fn item_count_is_bounded_by_input_length(text in "[{}\",\\\\=>PTYMS0-9:+ž' -]{0,24}") {
         let _ = (time_in_utc(&text), constant(&text), Interval::read(&text), bits(&text));
         prop_assert!(array(&text).unwrap_or_default().len() + hstore(&text).unwrap_or_default().len() <= text.len());
     }

@@ -1,4 +1,4 @@
-//! From the text of a value to Connect's value.
+//! Converts text values to Connect values.
 
 use bytes::Bytes;
 use connect_api::{Schema, Struct, Value};
@@ -7,8 +7,7 @@ use crate::mapping::time::{self, Unit};
 use crate::mapping::{self, Binary, Decimal};
 use crate::postgres::text::{self, Interval};
 
-/// What PostgreSQL's JDBC driver, and so Debezium, has for the timestamps `infinity` and
-/// `-infinity`.
+/// Value used by the PostgreSQL JDBC driver, and thus Debezium, for infinite timestamps.
 const INFINITY: i64 = 9_223_372_036_825_200_000;
 const MINUS_INFINITY: i64 = -9_223_372_036_832_400_000;
 
@@ -29,7 +28,7 @@ pub(in crate::postgres) enum Decoder {
     Date,
     Time(Unit),
     Timestamp(Unit),
-    /// With so many digits after the seconds.
+    /// Holds the fractional seconds precision.
     ZonedTimestamp(usize),
     ZonedTime,
     Interval,
@@ -109,7 +108,7 @@ impl Decoder {
 fn point(schema: &Schema, text: &str) -> Option<Value> {
     let (x, y) = text.strip_prefix('(')?.strip_suffix(')')?.split_once(',')?;
     let (x, y): (f64, f64) = (x.parse().ok()?, y.parse().ok()?);
-    // Well-known binary: the lowest byte first, and the kind 1.
+    // Well-known binary: little-endian, geometry type 1 (point).
     let wkb = [&[1, 1, 0, 0, 0][..], &x.to_le_bytes(), &y.to_le_bytes()].concat();
     let values = vec![Value::Float64(x), Value::Float64(y), Value::Bytes(wkb.into()), Value::Null];
     Struct::new(schema.clone(), values).ok().map(Value::Struct)

@@ -1,4 +1,4 @@
-//! Large values that an update has not changed.
+//! Placeholders for unchanged TOAST values.
 
 use bytes::Bytes;
 use connect_api::Value;
@@ -7,8 +7,7 @@ use super::Decoder;
 use crate::mapping::{Binary, Decimal};
 
 impl Decoder {
-    /// What stands for an unchanged value that the server does not send. Null where the type has no
-    /// room for it.
+    /// Returns the placeholder for an unsent value, or null if the type cannot represent it.
     pub(in crate::postgres) fn placeholder(&self, bytes: &[u8]) -> Value {
         let text = Value::string(&String::from_utf8_lossy(bytes));
         let each =

@@ -1,4 +1,4 @@
-//! What each kind of change becomes.
+//! Records produced for each kind of change.
 
 use super::database::{Engine, shared};
 use super::task::{Task, brief, field, show};

@@ -1,4 +1,4 @@
-//! The checks that each source has to pass.
+//! Source connector conformance tests.
 
 use std::sync::Arc;
 
@@ -44,8 +44,8 @@ impl SourceUnderTest for Capture {
     }
 }
 
-/// The checks expect the same records each time. So a task without an offset begins at this one,
-/// values lose the time of reading, and the offsets of tables are left out.
+/// Makes a task deterministic for the checks: sets a start offset and drops read timestamps and
+/// per-table offsets.
 #[derive(Debug)]
 struct Fitted<T>(T, OffsetMap);
 

@@ -1,4 +1,4 @@
-//! Passwords, TLS, and the rights that the documentation names.
+//! Passwords, TLS and the documented privileges.
 
 use super::database::{Database, Engine, shared};
 use super::task::Task;
@@ -44,7 +44,7 @@ fn a_user_logs_in_over_tls(engine: Engine) {
 }
 
 #[test]
-fn postgres_takes_a_password_by_md5() {
+fn postgres_supports_md5_authentication() {
     let (db, _turn) = shared(Engine::Postgres);
     db.run("SET password_encryption = md5; CREATE USER old REPLICATION PASSWORD 'secret'");
     assert_eq!(

@@ -1,4 +1,4 @@
-//! A database of the test's own, in a server that tests share.
+//! A per-test database on a shared server.
 
 mod engine;
 
@@ -27,12 +27,12 @@ pub(crate) struct Database {
     pub(crate) name: String,
     pub(crate) port: u16,
     pub(crate) dir: PathBuf,
-    /// What the tasks of this database have stored.
+    /// Per-table offsets stored by this database's tasks.
     pub(crate) table_offsets: Arc<Mutex<HashMap<String, OffsetMap>>>,
     number: u32,
 }
 
-/// Tests take turns with a server, because some change its settings or purge its log.
+/// Locks a shared server, because some tests change its settings or purge its log.
 pub(crate) fn shared(engine: Engine) -> (Database, MutexGuard<'static, DatabaseServer>) {
     static SERVERS: [OnceLock<Mutex<DatabaseServer>>; 3] = [const { OnceLock::new() }; 3];
     let server = SERVERS[engine as usize].get_or_init(|| Mutex::new(engine.start(&temp_dir())));
@@ -65,7 +65,7 @@ impl Database {
         });
     }
 
-    /// Runs statements in one session, and gives the first column of the rows.
+    /// Runs statements in one session and returns the first column.
     pub(crate) fn run(&self, sql: &str) -> Vec<String> {
         self.try_run(sql).unwrap()
     }
@@ -112,7 +112,7 @@ impl Database {
         self.run(&format!("INSERT INTO t VALUES {}", rows.join(",")));
     }
 
-    /// Makes the table `t` that most tests use.
+    /// Creates the table `t` that most tests use.
     pub(crate) fn with_table(&self) -> &Database {
         self.run("CREATE TABLE t (id int PRIMARY KEY, item text)");
         self

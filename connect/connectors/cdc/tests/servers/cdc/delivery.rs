@@ -44,7 +44,7 @@ pub(crate) fn records(platform: &Platform, topic: &str) -> Result<Vec<[Value; 2]
     })?
 }
 
-/// Waits until the topic has so many records.
+/// Waits until the topic has `count` records.
 pub(crate) fn wait_for(platform: &Platform, topic: &str, count: usize) -> Vec<[Value; 2]> {
     let found = e2e::wait::until(topic, e2e::platform::DEADLINE, || {
         Some(records(platform, topic)?)
@@ -116,7 +116,7 @@ impl Route for Capture {
         Ok(())
     }
 
-    /// A server may have ended itself.
+    /// The server may have exited.
     fn recover_from_full_disk(&mut self) -> Result<()> {
         self.kill_server().and_then(|()| self.start_server())
     }

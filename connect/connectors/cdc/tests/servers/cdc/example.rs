@@ -14,7 +14,7 @@ fn block(language: &str) -> &'static str {
 }
 
 #[test]
-fn the_example_gives_the_row_and_its_tombstone_and_the_slot_moves_on() {
+fn example_emits_row_and_tombstone_and_advances_slot() {
     let (db, _turn) = shared(Engine::Postgres);
     db.run(block("sql"));
     let pairs = block("properties").lines().filter_map(|line| line.split_once('='));

@@ -1,4 +1,4 @@
-//! Ten times the usual size, and Debezium itself.
+//! Tests at ten times the usual size, and a comparison with Debezium.
 
 mod debezium;
 
@@ -11,7 +11,7 @@ use super::delivery::{AS_JSON, wait_for};
 
 on!([postgres = Postgres, mariadb = MariaDb]: memory_does_not_grow_with_tables_transactions_or_rows);
 
-/// Of the worker, in MiB. The table has more than that, and so has the transaction.
+/// Worker memory limit in MiB, smaller than both the table and the transaction.
 const BUDGET: u64 = 300;
 
 /// 30 rows of 10 MB and 100,000 of 1 kB, first in a snapshot, and then in one transaction.

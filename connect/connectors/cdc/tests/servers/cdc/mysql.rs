@@ -44,8 +44,7 @@ fn what_is_not_supported_fails_the_task(engine: Engine) {
     }
 }
 
-/// The log has a rollback only if the transaction has done something that cannot be undone. With
-/// GTIDs, MySQL refuses such a one.
+/// Rollbacks are logged only after non-transactional writes, which MySQL rejects with GTIDs.
 #[test]
 fn only_a_rollback_of_captured_rows_fails_the_task() {
     let (db, _turn) = shared(Engine::MariaDb);
@@ -76,7 +75,7 @@ fn the_names_of_columns_are_required(engine: Engine) {
 }
 
 #[test]
-fn a_table_with_system_versioning_fails_the_task_unless_it_is_left_out() {
+fn system_versioned_table_fails_task_unless_excluded() {
     let (db, _turn) = shared(Engine::MariaDb);
     let period =
         "a timestamp(6) AS ROW START, b timestamp(6) AS ROW END, PERIOD FOR SYSTEM_TIME (a, b)";
@@ -114,7 +113,7 @@ fn a_database_that_is_not_logged_fails_the_task(engine: Engine) {
 
 /// Only the thread that applies changes is started, which connects to nothing.
 #[test]
-fn a_replica_that_does_not_log_what_it_applies_is_refused() {
+fn rejects_replica_that_does_not_log_updates() {
     let (db, _turn) = shared(Engine::MariaDb);
     db.run(&format!(
         "CHANGE MASTER TO MASTER_HOST = '127.0.0.1', MASTER_PORT = {}; START SLAVE SQL_THREAD",

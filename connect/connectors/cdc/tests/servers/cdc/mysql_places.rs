@@ -1,4 +1,4 @@
-//! Where the logs of MySQL and MariaDB are read from.
+//! Binlog start positions in MySQL and MariaDB.
 
 use anyhow::Context;
 
@@ -39,7 +39,7 @@ fn a_reset_log_fails_the_task(engine: Engine) {
     let reset =
         if engine == Engine::MySql { "RESET BINARY LOGS AND GTIDS" } else { "RESET MASTER" };
     let reset = || {
-        // MariaDB refuses while it sends its log to a replica, and learns late that one has gone.
+        // MariaDB rejects this while a replica is connected, and is slow to notice a disconnect.
         e2e::wait::until("the reset", DEADLINE, || {
             for id in db
                 .run("SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump'")
@@ -101,7 +101,7 @@ fn a_prepared_transaction_that_the_user_cannot_see_fails_the_task() {
          SET GLOBAL innodb_flush_log_at_trx_commit = 1; XA START 'z'; INSERT INTO t VALUES (1, 'tea'); XA END 'z'; XA PREPARE 'z'; FLUSH LOGS",
     );
     Task::start(&db, "database.user=blind", None).fails_with("XA_RECOVER_ADMIN");
-    // The transaction outlasts the server's count of it.
+    // A restart resets the server's counter but keeps the transaction.
     server.kill().and_then(|()| server.start()).unwrap();
     db.wait_for_server();
     let mut offset = Task::from_now(&db, "database.user=blind").1;

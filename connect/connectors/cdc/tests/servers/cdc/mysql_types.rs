@@ -5,7 +5,7 @@ use super::task::{Task, field, show};
 
 on!([mariadb = MariaDb, mysql = MySql]: each_type_is_read);
 
-/// The type, a value in SQL, and what it becomes.
+/// Type, SQL literal and expected value.
 type Case = (&'static str, &'static str, &'static str);
 
 const COMMON: &[Case] = &[

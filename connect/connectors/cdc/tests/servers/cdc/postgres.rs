@@ -19,7 +19,7 @@ fn an_unchanged_large_value_comes_from_the_old_row_or_has_a_placeholder() {
 }
 
 #[test]
-fn changes_that_are_older_than_their_table_are_read() {
+fn reads_changes_that_predate_schema_change() {
     let (db, _turn) = shared(Engine::Postgres);
     db.run(
         "CREATE TABLE t (id int PRIMARY KEY, n numeric); CREATE TABLE gone (id int PRIMARY KEY)",

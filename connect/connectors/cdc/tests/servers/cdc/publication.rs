@@ -42,7 +42,7 @@ fn a_filtered_publication_has_the_captured_tables_and_can_join_partitions() {
 const FILTERED: &str = "publication.autocreate.mode=filtered";
 
 #[test]
-fn a_new_table_gets_a_snapshot_of_its_own_which_outlasts_the_task() {
+fn new_table_snapshot_survives_task_restart() {
     let (db, _turn) = shared(Engine::Postgres);
     db.with_table().insert(0..1);
     let mut task = Task::start(&db, FILTERED, None);

@@ -1,4 +1,4 @@
-//! How a snapshot and the log fit together.
+//! Consistency between the snapshot and the log.
 
 use std::collections::BTreeMap;
 

@@ -50,7 +50,7 @@ impl Task {
         Task { task, stored, polled: VecDeque::new(), runtime }
     }
 
-    /// A task that reads no rows, when it has found its place in the log; and that place.
+    /// Starts a task without a snapshot and returns it with its initial offset.
     pub(crate) fn from_now(db: &Database, pairs: &str) -> (Task, OffsetMap) {
         let mut task = Task::start(db, &format!("snapshot.mode=no_data;{pairs}"), None);
         let heartbeat = task.next().unwrap();
@@ -60,7 +60,7 @@ impl Task {
         (task, heartbeat.source_offset)
     }
 
-    /// The offsets of tables are committed at once.
+    /// Polls once and commits per-table offsets immediately.
     pub(crate) fn poll(&mut self) -> Result<(), ConnectError> {
         for record in self.runtime.block_on(self.task.poll())? {
             match record.source_partition.get("table") {
@@ -73,7 +73,7 @@ impl Task {
         Ok(())
     }
 
-    /// Also a heartbeat.
+    /// Returns the next record, including heartbeats.
     pub(crate) fn next(&mut self) -> Result<SourceRecord, ConnectError> {
         let end = Instant::now() + DEADLINE / 3;
         while self.polled.is_empty() {
@@ -83,7 +83,7 @@ impl Task {
         Ok(self.polled.pop_front().unwrap())
     }
 
-    /// The heartbeat before a snapshot is committed, and no other record.
+    /// Takes `count` records. Commits only the heartbeat that precedes a snapshot.
     pub(crate) fn take(&mut self, count: usize) -> Vec<SourceRecord> {
         let (mut records, end) = (Vec::new(), Instant::now() + DEADLINE);
         while records.len() < count {

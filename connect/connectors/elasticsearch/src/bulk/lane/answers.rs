@@ -1,4 +1,4 @@
-//! What a lane does with the answer to its request.
+//! Response handling of a lane.
 
 use std::time::Instant;
 
@@ -10,7 +10,7 @@ use crate::bulk::trouble::Trouble;
 use crate::bulk::unwritten::Unwritten;
 use crate::rejected::Kind;
 
-/// After a 413, each request that is taken lets the next be larger by this part.
+/// After a 413, each successful request raises the size limit by 1/GROWTH.
 const GROWTH: usize = 64;
 
 impl Lane {

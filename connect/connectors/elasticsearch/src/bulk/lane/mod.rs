@@ -1,5 +1,4 @@
-//! A queue of writes of which one request is in flight at a time. It does no I/O and reads no
-//! clock.
+//! A write queue with one request in flight. No I/O, and time is a parameter.
 
 mod answers;
 
@@ -17,15 +16,15 @@ use crate::rejected::Origin;
 #[derive(Debug)]
 pub(super) struct Lane {
     limits: Limits,
-    /// That of `limits`, or less if the server has found a request too large.
+    /// Request size limit, reduced after the server rejects a request as too large.
     request_bytes: usize,
     server: usize,
     sent: Option<Batch>,
     full: VecDeque<Batch>,
     open: Batch<Vec<u8>>,
-    /// Records and bytes of the batch before `open`, which is likely to have as many.
+    /// Record and byte count of the previous batch, used as a capacity hint.
     last_size: (usize, usize),
-    /// When `open` has waited long enough for more.
+    /// Linger deadline of `open`.
     open_due: Option<Instant>,
     pub(super) trouble: Option<Trouble>,
 }
@@ -47,7 +46,7 @@ impl Lane {
         }
     }
 
-    /// `write` appends the item's lines to the body. If it fails, the lane is as it was.
+    /// Adds an item whose lines `write` appends. The lane is unchanged on failure.
     pub(super) fn add<E>(
         &mut self,
         mut item: Item,
@@ -84,7 +83,7 @@ impl Lane {
         }
     }
 
-    /// When a request is to begin, unless one is in flight or nothing waits.
+    /// Returns when the next request is due, or `None` if the lane is busy or empty.
     pub(super) fn due(&self, now: Instant, may_linger: bool) -> Option<Instant> {
         if self.sent.is_some() {
             return None;
@@ -117,7 +116,7 @@ impl Lane {
         }
     }
 
-    /// Drops their writes. Later writes still wait for the answer to a request in flight.
+    /// Drops the partitions' writes. Later writes still wait for any in-flight request.
     pub(super) fn drop_partitions(&mut self, is_dropped: impl Fn(&TopicPartition) -> bool) {
         self.seal();
         for item in self.sent.iter_mut().chain(&mut self.full).flat_map(|batch| &mut batch.items) {
@@ -127,7 +126,7 @@ impl Lane {
         self.end_trouble_if_empty();
     }
 
-    /// Records, and their bytes.
+    /// Returns the buffered record and byte counts.
     pub(super) fn held(&self) -> (usize, usize) {
         let open = (self.open.items.len(), self.open.bytes());
         let sealed = self.sent.iter().chain(&self.full);

@@ -1,4 +1,4 @@
-//! What follows from an answer.
+//! Response classification.
 
 use proptest::prelude::*;
 
@@ -9,7 +9,7 @@ use crate::bulk::{Answer, Operation};
 use crate::tests::seeded;
 
 #[test]
-fn the_status_decides_about_a_write() {
+fn status_determines_item_verdict() {
     use {Operation::*, Verdict::*};
     for (status, type_, operation, verdict) in [
         (201, "", Index, Written),
@@ -32,7 +32,7 @@ fn the_status_decides_about_a_write() {
 }
 
 #[test]
-fn only_the_server_itself_can_blame_a_record() {
+fn only_server_errors_reject_records() {
     let servers = r#"{"error":{"type":"x_content_parse_exception","reason":"s3cret"}}"#;
     for (status, body, expected) in [
         (200, r#"{"items":[{"delete":{"status":200}}]}"#, "Items"),
@@ -56,7 +56,7 @@ proptest! {
     #![proptest_config(seeded())]
 
     #[test]
-    fn an_answer_that_is_cut_or_garbled_blames_no_record(at in 0..60usize, byte: u8, cut: bool) {
+    fn malformed_response_rejects_no_record(at in 0..60usize, byte: u8, cut: bool) {
         let mut body = br#"{"items":[{"index":{"status":201}},{"update":{"status":200}}]}"#.to_vec();
         if cut { body.truncate(at) } else { body[at] = byte }
         let outcome = Answer { status: 200, body }.outcome(2);

@@ -1,5 +1,4 @@
-//! Offsets below their documents' versions: a record that comes again is not reported, and any
-//! other is.
+//! Version conflicts are reported unless they are redeliveries.
 
 use connect_api::{SinkOffsets, TopicPartition};
 use proptest::prelude::*;
@@ -18,8 +17,8 @@ fn at(offset: i64) -> SinkOffsets {
     [(TopicPartition::new("T", 2), offset)].into()
 }
 
-/// Writes the offsets below `end` over three documents with these versions, while requests fail and
-/// commits come at random. Gives the offsets that are reported.
+/// Writes offsets below `end` to three documents with random failures and commits. Returns the
+/// reported offsets.
 fn run(seed: u64, mut versions: [i64; 3], end: i64) -> Vec<i64> {
     let (mut random, mut now) = (fastrand::Rng::with_seed(seed), Instant::now());
     let (mut lane, mut unwritten) = (Lane::new(LIMITS, 0), Unwritten::new(LIMITS.conflict_bytes));
@@ -67,7 +66,7 @@ fn run(seed: u64, mut versions: [i64; 3], end: i64) -> Vec<i64> {
 }
 
 #[test]
-fn a_key_that_is_written_all_the_time_is_reported_and_memory_is_limited() {
+fn hot_key_conflict_is_reported_with_bounded_memory() {
     let origin = |offset| Origin::of(&record(offset, Value::Null, Value::Null));
     let mut conflicts = Unwritten::new(1).conflicts;
     assert!(conflicts.hold(origin(0), 7, 100).is_none());
@@ -102,20 +101,20 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 64, ..seeded() })]
 
     #[test]
-    fn records_that_come_again_are_not_reported(seed: u64, rounds in [0..10i64, 0..10, 0..10]) {
+    fn redelivered_records_are_not_reported(seed: u64, rounds in [0..10i64, 0..10, 0..10]) {
         prop_assert_eq!(run(seed, [0, 1, 2].map(|n| 3 * rounds[n] + n as i64), 30), [0; 0]);
     }
 
     /// The last record of the first document is at 27; the partition ends before the version, or
     /// has other keys there.
     #[test]
-    fn a_version_from_elsewhere_is_reported(seed: u64, version in 28..33i64) {
+    fn reports_externally_set_version(seed: u64, version in 28..33i64) {
         let reported = run(seed, [version, 1, 29], 30);
         prop_assert!(reported.contains(&27) && reported.iter().all(|offset| offset % 3 == 0));
     }
 
     #[test]
-    fn no_id_hides_the_version(id in r"(current version \[[0-9]?\]?|.){0,4}", version in 0..i64::MAX) {
+    fn parses_version_for_any_document_id(id in r"(current version \[[0-9]?\]?|.){0,4}", version in 0..i64::MAX) {
         prop_assert_eq!(conflict(&id, version).version_of_document(), Some(version));
     }
 }

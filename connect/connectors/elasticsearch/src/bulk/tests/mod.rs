@@ -1,4 +1,4 @@
-//! Lanes, and what their tests share.
+//! Lane tests and shared helpers.
 
 mod answers;
 mod conflicts;
@@ -34,7 +34,7 @@ fn item(status: u16, type_: &str) -> ItemAnswer {
     serde_json::from_value(json!({ "status": status, "error": error })).unwrap()
 }
 
-/// Its line is its offset, and there are three documents.
+/// Adds a write to one of three documents, with the offset as its line.
 fn add(lane: &mut Lane, offset: i64, now: Instant) {
     add_as(Operation::Update, lane, offset, now);
 }
@@ -50,7 +50,7 @@ fn add_as(operation: Operation, lane: &mut Lane, offset: i64, now: Instant) {
 }
 
 #[test]
-fn a_lane_lingers_backs_off_and_forgets_partitions_that_are_gone() {
+fn lane_lingers_backs_off_and_drops_revoked_partitions() {
     let (mut lane, now, mut unwritten) = (Lane::new(LIMITS, 0), Instant::now(), Unwritten::new(0));
     add(&mut lane, 0, now);
     assert_eq!(lane.due(now, true), Some(now + LIMITS.linger));
@@ -68,7 +68,7 @@ fn a_lane_lingers_backs_off_and_forgets_partitions_that_are_gone() {
 }
 
 #[test]
-fn a_conflict_is_reported_also_after_a_lost_answer() {
+fn reports_conflict_after_lost_response() {
     let all = |status| Outcome::Items([0; 3].map(|_| item(status, "")).into());
     for first in [Outcome::Failed(String::new()), all(503), all(429), all(409)] {
         let (mut lane, now, mut unwritten) =

@@ -10,7 +10,7 @@ use crate::tests::seeded;
 proptest! {
     #![proptest_config(seeded())]
 
-    /// The server refuses each seventh record.
+    /// The server rejects every seventh record.
     #[test]
     fn each_document_ends_with_its_last_write(seed: u64) {
         let (mut random, mut now) = (fastrand::Rng::with_seed(seed), Instant::now());

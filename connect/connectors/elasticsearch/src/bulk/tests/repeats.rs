@@ -1,4 +1,4 @@
-//! Which conflicts are records that came again, by the documents that the server has.
+//! Redelivery detection by document comparison.
 
 use super::*;
 use crate::bulk::repeats::{repeated, wanted};
@@ -32,7 +32,7 @@ fn only_the_same_document_is_a_repeat() {
 }
 
 #[test]
-fn fields_that_a_pipeline_adds_or_removes_make_no_other_document() {
+fn ignores_fields_added_or_removed_by_pipeline() {
     for (stored, expected) in [
         (json!({ "a": 1, "c": 3 }), false),
         (json!(null), false),
@@ -58,7 +58,7 @@ fn nested_fields_are_compared_in_the_same_way() {
 }
 
 #[test]
-fn a_closed_index_is_not_taken_for_one_without_old_documents() {
+fn closed_index_is_not_treated_as_empty() {
     for (status, type_, index, expected) in [
         (400, "index_closed_exception", "t", true),
         (400, "index_closed_exception", "t-000001", false),

@@ -1,4 +1,4 @@
-//! Records that come again, and offsets that begin anew.
+//! Redelivered records and reset offsets.
 
 use connect_api::{Header, Schema, Value};
 use e2e::search::Search;
@@ -13,7 +13,7 @@ pub(super) async fn versions_keep_old_records_out(search: &Search) {
     let writes = [at(10, "a/?\""), at(11, "b"), at(12, "a/?\"")];
     let deletes = [(13, "b"), (14, "never there")]
         .map(|(offset, key)| record("Versions", offset, key, Json::Null));
-    // The second time the records come again.
+    // The second pass is a redelivery.
     for _ in 0..2 {
         let mut sink = Sink::start(search, keys).await;
         sink.put(&writes).await.unwrap();

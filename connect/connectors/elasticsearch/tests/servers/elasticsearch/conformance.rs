@@ -1,4 +1,4 @@
-//! What every sink has to do.
+//! Sink conformance tests.
 
 use connect_api::config::Config;
 use connect_api::{SinkConnector, SinkRecord};

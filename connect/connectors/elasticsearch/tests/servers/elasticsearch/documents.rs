@@ -1,4 +1,4 @@
-//! What becomes of records.
+//! Conversion of records to documents.
 
 use connect_api::{Schema, SchemaAndValue, SchemaBuilder, Struct, Type, Value, logical};
 use e2e::search::Search;

@@ -1,4 +1,4 @@
-//! Documents, requests and indexes that the server refuses.
+//! Documents, requests and indexes that the server rejects.
 
 use connect_api::Value;
 use e2e::search::Search;
@@ -21,7 +21,7 @@ pub(super) async fn a_bad_document_stops_the_task_only_if_asked_to(search: &Sear
     assert_eq!(search.count("bad").unwrap(), 2);
     assert_eq!(Sink::start(search, "errors.tolerance=all").await.write(&records).await, [1, 2, 3]);
 
-    // With an upsert that has a field twice, the server refuses the whole request.
+    // An upsert with a duplicate field makes the server reject the whole request.
     let mut upserts =
         [0, 1, 2].map(|n| record("bad", n, &format!("upsert {n}"), json!({ "n": n })));
     upserts[1].record.value.value = Value::Map(vec![(Value::string("n"), Value::Null); 2]);
@@ -35,7 +35,7 @@ pub(super) async fn a_bad_document_stops_the_task_only_if_asked_to(search: &Sear
     assert!(!error.is_retriable() && error.to_string().contains("400: mapper_parsing"), "{error}");
 }
 
-/// The server takes 1 MiB.
+/// The server's limit is 1 MiB.
 pub(super) async fn a_request_that_is_too_large_is_split(search: &Search) {
     let records = (0..12).map(|n| {
         let text = " ".repeat(if n == 5 { 1_100_000 } else { 200_000 });

@@ -9,7 +9,7 @@ use e2e::wait;
 
 use super::worker::config;
 
-/// MiB of the worker.
+/// Worker memory limit in MiB.
 const MAX_MEMORY: u64 = 400;
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,4 +1,4 @@
-//! The servers here have neither TLS nor logins, so a proxy before them has.
+//! TLS and authentication, provided by a proxy in front of the test servers.
 
 use std::net::SocketAddr;
 
@@ -15,7 +15,7 @@ use super::sink::{AIVEN, CONFLUENT, Sink, config, connector, record};
 const ACCEPTED: [&str; 2] =
     ["authorization: Basic YW5uOnMzY3JldA==\r\n", "authorization: ApiKey YW5uOnMzY3JldA==\r\n"];
 
-/// It looks at the first request of a connection.
+/// Checks only the first request of a connection.
 async fn forward(acceptor: Acceptor, client: TcpStream, server: SocketAddr) -> anyhow::Result<()> {
     let (mut client, mut head) = (acceptor.accept(client).await?.stream, Vec::new());
     while !head.ends_with(b"\r\n\r\n") {

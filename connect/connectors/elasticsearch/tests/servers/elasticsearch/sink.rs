@@ -1,4 +1,4 @@
-//! A task without a worker, records for it, and a look into an index.
+//! Helpers that run a task without a worker and inspect an index.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -15,7 +15,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use serde_json::Value as Json;
 
-/// Places in the list of plugins.
+/// Indexes into the plugin list.
 pub(super) const CONFLUENT: usize = 0;
 pub(super) const AIVEN: usize = 1;
 
@@ -24,7 +24,7 @@ pub(super) fn connector(place: usize) -> Box<dyn SinkConnector> {
     make()
 }
 
-/// Of pairs such as `a=1;b=2`.
+/// Parses pairs such as `a=1;b=2`.
 pub(super) fn config(url: &str, pairs: &str) -> Config {
     let pairs = pairs.split(';').filter_map(|pair| pair.split_once('='));
     let pairs = [("connection.url", url), ("flush.timeout.ms", "60000")].into_iter().chain(pairs);
@@ -65,7 +65,6 @@ pub(super) fn documents(search: &Search, index: &str) -> BTreeMap<String, Json> 
     hits.map(|hit| (hit["_id"].as_str().unwrap().to_owned(), hit["_source"].clone())).collect()
 }
 
-/// As a worker's error handler.
 #[derive(Debug)]
 struct Errant {
     tolerates: bool,
@@ -111,14 +110,14 @@ impl Sink {
         Ok(())
     }
 
-    /// As when nothing of the topic is committed.
+    /// Opens the topic without committed offsets.
     pub(super) async fn open(mut self, topic: &str) -> Sink {
         let partition = TopicPartition::new(topic.to_owned(), 0);
         self.task.open(&[OpenedPartition { partition, committed: None }]).await.unwrap();
         self
     }
 
-    /// Whether all that was put may be committed. The partitions end behind it.
+    /// Returns whether all records can be committed. The partitions end after them.
     pub(super) async fn flush(&mut self) -> Result<bool, ConnectError> {
         let is_written = self.task.pre_commit(&self.put).await? == self.put;
         if self.task.wants_end_offsets().is_empty() {
@@ -128,7 +127,7 @@ impl Sink {
         Ok(self.task.pre_commit(&self.put).await? == self.put)
     }
 
-    /// Puts and flushes; gives the offsets that were reported meanwhile.
+    /// Puts and flushes records, and returns the offsets reported as errors.
     pub(super) async fn write(&mut self, records: &[SinkRecord]) -> Vec<i64> {
         self.put(records).await.unwrap();
         assert!(self.flush().await.unwrap(), "not everything is written");

@@ -22,7 +22,7 @@ pub(super) fn merge_fields(old: &Json, new: &Json) -> Json {
     kept.chain(added.map(with_default)).collect()
 }
 
-/// Hive's names have no letter case, and Avro's have.
+/// Names are case-insensitive in Hive and case-sensitive in Avro.
 fn add_aliases(field: &mut Json, other: &Json) {
     let mut known = names_of(field);
     for name in names_of(other) {

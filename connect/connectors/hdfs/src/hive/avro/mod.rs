@@ -1,5 +1,4 @@
-//! The Avro schema by which Hive reads all files of a table: that of the table so far, merged with
-//! that of a new file.
+//! Merges a table's Avro reader schema with the schema of a new file.
 
 mod fields;
 mod names;
@@ -30,7 +29,7 @@ pub(super) fn merged(
     fields.retain(|field| !field["name"].as_str().is_some_and(&is_left_out));
     let mut merged = match table {
         Some(table) => merge(&expanded(table).filter(|old| old["fields"].is_array())?, &new),
-        // The folder may have older files, which lack some fields.
+        // Older files can lack some fields.
         None => merge(&new, &json!({"type": "record", "fields": []})),
     };
     define_once(&mut merged, &mut HashMap::new());
@@ -46,7 +45,7 @@ fn members(schema: &Json) -> Vec<Json> {
     schema.as_array().cloned().unwrap_or_else(|| vec![schema.clone()])
 }
 
-/// Where nothing reads both, `old` stays.
+/// Keeps `old` if no schema can read both.
 fn merge(old: &Json, new: &Json) -> Json {
     let mut merged = old.clone();
     match (kind(old), kind(new)) {

@@ -10,7 +10,6 @@ use crate::hive::types::MAX_DECIMAL_DIGITS;
 /// Types in a schema, with every use of a name counted as its definition.
 const MAX_TYPES: usize = 100_000;
 
-/// The schemas directly within a schema.
 fn parts(schema: &mut Json) -> Vec<&mut Json> {
     match schema {
         Json::Array(members) => members.iter_mut().collect(),
@@ -28,7 +27,7 @@ fn parts(schema: &mut Json) -> Vec<&mut Json> {
     }
 }
 
-/// With full names, and a definition in place of each use of a name.
+/// Returns the schema with full names and inlined definitions.
 pub(super) fn expanded(text: &str) -> Option<Json> {
     let (mut schema, mut count) = (serde_json::from_str(text).ok()?, 0);
     expand(&mut schema, "", &mut HashMap::new(), &mut count)?;
@@ -74,8 +73,7 @@ fn expand(
     Some(())
 }
 
-/// Hive refuses a whole table for one decimal with more digits than it has. Where the scale alone
-/// is too much, the column has bytes.
+/// Hive rejects a table with excessive decimal precision. An excessive scale falls back to bytes.
 fn limit_decimal(schema: &mut Json) {
     let most = u64::from(MAX_DECIMAL_DIGITS);
     if schema.get("scale").is_some_and(|scale| scale.as_u64().is_none_or(|scale| scale > most)) {
@@ -85,12 +83,11 @@ fn limit_decimal(schema: &mut Json) {
     }
 }
 
-/// Puts the name in place of each definition but the first.
+/// Replaces repeated definitions with references.
 pub(super) fn define_once(schema: &mut Json, defined: &mut HashMap<String, Json>) {
     while let Some(name) = schema["name"].as_str().map(str::to_owned) {
         match defined.get(&name) {
-            // Structs without a name are numbered in each file anew, so two of them may have one
-            // name.
+            // Anonymous structs are numbered per file, so their names can collide.
             Some(first) if *first != *schema && schema["type"] == "record" => {
                 schema["name"] = format!("{name}_").into();
             }

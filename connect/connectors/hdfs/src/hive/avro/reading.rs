@@ -6,7 +6,7 @@ use super::fields::names_of;
 use super::names::expanded;
 use super::{kind, members};
 
-/// The name of a field of the schema `file` that the schema `table` has and cannot read.
+/// Returns a field of `file` that `table` declares but cannot read.
 pub(in crate::hive) fn unreadable_field(table: &str, file: &str) -> Option<String> {
     first_unreadable(&expanded(table)?, &expanded(file)?)
 }

@@ -18,7 +18,7 @@ pub(super) struct Connection {
     stream: Option<TcpStream>,
 }
 
-/// What a method returns, or the message of the one exception that its caller expects.
+/// A method's result, or the message of its expected exception.
 type Returned = Result<Struct, String>;
 
 impl Connection {
@@ -30,7 +30,7 @@ impl Connection {
         self.stream = None;
     }
 
-    /// Each call may be repeated, so it goes to the next server if one does not answer.
+    /// Calls are idempotent, so they fail over to the next server.
     pub(super) async fn call(
         &mut self,
         method: &str,
@@ -64,7 +64,7 @@ impl Connection {
     }
 
     async fn exchange(&mut self, server: &str, request: &[u8]) -> Result<Reply, String> {
-        // Taken out, so that a call that fails or is dropped leaves no answer behind for the next.
+        // Take the stream so that a failed or cancelled call leaves no stale response.
         let mut connection = match self.stream.take() {
             Some(connection) => connection,
             None => {

@@ -74,7 +74,7 @@ impl Metastore {
             .map(drop)
     }
 
-    /// The one with the same table and values as `like`.
+    /// Fetches the partition with the same table and values as `like`.
     pub(super) async fn partition(&mut self, like: &Struct) -> Result<Option<Struct>, Failure> {
         const NO_SUCH_OBJECT: i16 = 2;
         let mut arguments = table_of(like);

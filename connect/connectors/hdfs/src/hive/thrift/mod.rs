@@ -1,5 +1,4 @@
-//! Thrift's binary protocol, without a schema: what was read is written back as it was, whatever
-//! fields a server has.
+//! Thrift's binary protocol, without a schema so that unknown fields round-trip.
 
 mod reading;
 #[cfg(test)]
@@ -26,11 +25,11 @@ const CALL: u32 = 1;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Value {
-    /// A number or the like, with its type.
+    /// A fixed-width value and its type.
     Fixed(u8, Vec<u8>),
     String(Vec<u8>),
     Struct(Struct),
-    /// With its own type, as it may be a set, and that of its items.
+    /// The container type (list or set) and the element type.
     List([u8; 2], Vec<Value>),
     /// With the types of keys and values.
     Map([u8; 2], Vec<(Value, Value)>),
@@ -170,7 +169,7 @@ impl Struct {
     }
 }
 
-/// A connection has one call under way at a time, so calls need no numbers.
+/// One call is in flight per connection, so sequence numbers are unused.
 pub(super) fn call(method: &str, arguments: &Struct) -> Vec<u8> {
     let mut out = (VERSION | CALL).to_be_bytes().to_vec();
     Value::from(method).write(&mut out);

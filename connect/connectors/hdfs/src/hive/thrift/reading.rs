@@ -1,4 +1,4 @@
-//! Reads an answer. Its bytes are not trusted.
+//! Parses untrusted responses.
 
 use super::{LIST, MAP, SET, STOP, STRING, STRUCT, Struct, VERSION, Value};
 

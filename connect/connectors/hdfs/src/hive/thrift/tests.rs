@@ -32,14 +32,14 @@ proptest! {
     #![proptest_config(crate::seeded())]
 
     #[test]
-    fn every_field_survives_and_a_part_asks_for_more(fields in structs(), cut: prop::sample::Index) {
+    fn round_trips_fields_and_detects_partial_input(fields in structs(), cut: prop::sample::Index) {
         let bytes = reply(&fields);
         prop_assert_eq!(read_reply(&bytes[..cut.index(bytes.len())]), Err(ReadError::Incomplete));
         prop_assert_eq!(read_reply(&bytes), Ok(Reply::Result(fields)));
     }
 
     #[test]
-    fn what_is_read_from_damaged_bytes_can_be_written_again(fields in structs(), at: prop::sample::Index, byte: u8) {
+    fn parsed_corrupt_input_can_be_encoded(fields in structs(), at: prop::sample::Index, byte: u8) {
         let mut bytes = reply(&fields);
         *at.get_mut(&mut bytes) = byte;
         if let Ok(Reply::Result(read)) = read_reply(&bytes) {

@@ -50,7 +50,7 @@ pub(super) fn of(schema: &Schema) -> String {
     name.to_owned()
 }
 
-/// The type that holds the values of both. Where there is none, `old` stays.
+/// Returns a type that can hold both, or `old` if none exists.
 pub(super) fn merge(old: &str, new: &str) -> String {
     merge_within(old, new, MAX_DEPTH)
 }
@@ -99,7 +99,7 @@ fn decimal_digits(type_: &str) -> Option<[u64; 2]> {
     Some([precision.parse().ok()?, scale.parse().ok()?])
 }
 
-/// Whether one of the `orders` has `new` behind `old`.
+/// Returns whether `new` follows `old` in one of `orders`.
 pub(super) fn is_wider(orders: &[&[&str]], new: &str, old: &str) -> bool {
     orders
         .iter()

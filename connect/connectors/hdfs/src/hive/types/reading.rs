@@ -17,7 +17,7 @@ fn reads_within(column: &str, file: &str, depth: usize) -> bool {
                 })
             })
         }
-        // What Hive itself makes of Avro's unions, and of maps whose keys are not text.
+        // Hive's own mapping of Avro unions and of maps with non-string keys.
         (Some(("uniontype", _)), Some(("struct", _))) => true,
         (Some(("array", _)), Some(("map", _))) => column.starts_with("array<struct<key:"),
         (Some((kind, known)), Some((other, parts))) => {
@@ -34,7 +34,7 @@ fn name(type_: &str) -> &str {
     type_.split_once('(').map_or(type_, |(name, _)| name)
 }
 
-/// People and Confluent's connector choose other types for the same bytes.
+/// Users and Confluent's connector choose other types for the same bytes.
 fn reads_plain(column: &str, file: &str) -> bool {
     column == file
         || is_wider(&WIDENING, column, file)

@@ -63,7 +63,7 @@ proptest! {
     }
 
     #[test]
-    fn text_that_is_no_type_stays(old in "[a-z<>,:()é]{0,12}") {
+    fn keeps_unparsable_type(old in "[a-z<>,:()é]{0,12}") {
         prop_assert_eq!(merge(&old, "array<int>"), old);
     }
 }

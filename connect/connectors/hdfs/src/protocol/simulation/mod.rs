@@ -9,8 +9,7 @@ use world::World;
 
 const SEEDS: u64 = 300;
 
-/// A mistake that the protocol could have. Each is planted by changing what a request does, or what
-/// a task is given.
+/// A bug planted by altering a request's effect or a task's input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Bug {
     /// A commit renames the token whatever its name.
@@ -19,9 +18,9 @@ enum Bug {
     BatchNotFinished,
     /// A token that is gone counts as renamed.
     LostAnswerCountsAsDone,
-    /// An owner removes the folders of later owners too.
+    /// An owner also removes the directories of later owners.
     RemovesLaterEpochs,
-    /// The first token is made without looking whether there is one.
+    /// The first token is created without checking for an existing one.
     SecondFirstToken,
     LeftoversStay,
     NoFingerprint,

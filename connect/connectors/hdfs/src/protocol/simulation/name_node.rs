@@ -1,4 +1,4 @@
-//! The names of a file system, with the rules of HDFS.
+//! A file system namespace with HDFS semantics.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,12 +9,12 @@ pub(super) const TOPIC: &str = "/t";
 pub(super) const COMMITS: &str = "/t/.commits/0";
 const STATE: &str = "/t/.commits/0/state";
 
-/// How often the topic had been created again, and the offset.
+/// Topic generation and offset.
 pub(super) type Record = (u64, i64);
 
 #[derive(Default)]
 pub(super) struct NameNode {
-    /// A folder has no records.
+    /// Directories have no records.
     paths: BTreeMap<String, Vec<Record>>,
     pub(super) bug: Option<Bug>,
 }
@@ -38,7 +38,7 @@ impl NameNode {
         paths.filter(|path| !path.contains('/')).map(str::to_owned).collect()
     }
 
-    /// What a reader of the topic's folder finds.
+    /// Returns the records visible to readers.
     pub(super) fn published(&self) -> Vec<Record> {
         let files = self.below(TOPIC).filter(|(path, _)| !path.starts_with('.'));
         files.flat_map(|(_, records)| records.clone()).collect()

@@ -9,11 +9,11 @@ use super::name_node::{NameNode, Record, TOPIC};
 use crate::error::Failure;
 use crate::protocol::{Commit, Folders, Last, Ownership, Position, Seen, Steps, Takeover};
 
-/// Records go to this many folders.
+/// Number of output directories.
 const DIRS: i64 = 3;
 
 pub(super) struct Task {
-    /// How often the topic had been created again when the task began. It reads only that one.
+    /// The topic generation that this task reads.
     pub(super) topic: u64,
     group_offset: Option<i64>,
     takeover: Takeover,
@@ -28,7 +28,6 @@ impl Task {
         Task { topic, group_offset, takeover, writing: None, commit: None, next: 0 }
     }
 
-    /// What has a request for the NameNode.
     pub(super) fn steps(&mut self) -> Option<&mut dyn Steps> {
         let steps: &mut dyn Steps = match &mut self.commit {
             Some(commit) => commit,
@@ -37,13 +36,13 @@ impl Task {
         steps.request().is_some().then_some(steps)
     }
 
-    /// What it lets be committed while it has no request.
+    /// Returns the committable offset of an idle task.
     pub(super) fn safe_offset(&self) -> Option<i64> {
         let (_, position) = self.writing.as_ref()?;
         position.unconfirmed().is_none().then_some(self.next)
     }
 
-    /// Does what comes next while it has no request. The topic ends at `end`.
+    /// Advances an idle task. The topic ends at `end`.
     pub(super) fn work(
         &mut self,
         hdfs: &mut NameNode,

@@ -1,4 +1,4 @@
-//! The faults, and what must hold in spite of them.
+//! Fault injection and invariant checks.
 
 use fastrand::Rng;
 
@@ -10,13 +10,13 @@ use crate::protocol::Request;
 
 const EVENTS: usize = 500;
 const MAX_TASKS: usize = 3;
-/// Steps in which a task that nothing disturbs must have written everything.
+/// Step limit for an undisturbed task to finish.
 const MAX_STEPS: usize = 5000;
 
 pub(super) struct World {
     rng: Rng,
     hdfs: NameNode,
-    /// The one that began last is the last. All others have lost the partition, and do not know it.
+    /// In start order. All but the last are zombies.
     tasks: Vec<Task>,
     late: Vec<Request>,
     topic: u64,
@@ -137,7 +137,7 @@ impl World {
         Ok(())
     }
 
-    /// A last task writes everything and leaves nothing behind, or it refuses the topic.
+    /// A final task must write everything and clean up, or reject the topic.
     fn finish(&mut self) -> Result<(), String> {
         self.end += 60;
         self.start_task();

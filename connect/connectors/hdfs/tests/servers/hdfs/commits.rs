@@ -1,4 +1,4 @@
-//! What the simulation of the protocol assumes of HDFS holds for the real one.
+//! Verifies the simulation's assumptions against real HDFS.
 
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
@@ -66,7 +66,7 @@ fn a_task_that_wakes_after_a_rebalance_commits_nothing() -> Result<()> {
 }
 
 #[test]
-fn a_file_of_somebody_else_is_not_replaced() -> Result<()> {
+fn does_not_replace_foreign_file() -> Result<()> {
     let (folder, mut task) = (Folder::new(&SHARED, "taken"), open("taken")?);
     let name = "land=a/taken+0+0000000000+0000000003.json";
     folder.write(name, "theirs");

@@ -1,4 +1,4 @@
-//! A folder as Confluent's connector leaves it when it is killed between two renames.
+//! Takeover after Confluent's connector was killed between two renames.
 
 use anyhow::Result;
 use e2e::platform::DEADLINE;
@@ -9,7 +9,7 @@ use super::server::SHARED;
 use super::task::{BY_LAND, Task, config};
 
 #[test]
-fn its_last_commit_is_finished_and_its_folder_continued() -> Result<()> {
+fn finishes_last_commit_and_continues() -> Result<()> {
     let (folder, url) = (Folder::new(&SHARED, "theirs"), SHARED.url());
     let temporary = format!("/topics/+tmp/theirs/land=b/{}_tmp.json", "0".repeat(100));
     let (done, undone) = (

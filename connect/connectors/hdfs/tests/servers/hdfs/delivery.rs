@@ -64,11 +64,11 @@ impl Route for ToHdfs {
     }
 }
 
-/// The folders change each second by the wall clock, so no second try makes the same files.
+/// Directories follow the wall clock, so a retry never produces the same files.
 #[test]
 fn each_record_arrives_exactly_once() -> Result<()> {
     let (mut platform, disk) = (Platform::start()?, Disk::of_megabytes(256)?);
-    // A DataNode wants 1 GiB free, and each failed write keeps the room of a block for ten minutes.
+    // A DataNode needs 1 GiB free, and each failed write reserves a block for ten minutes.
     let hdfs = Hdfs::new()?.started(&[
         format!("dfs.datanode.data.dir={}/data", disk.path().display()),
         "dfs.datanode.round-robin-volume-choosing-policy.additional-available-space=0".into(),

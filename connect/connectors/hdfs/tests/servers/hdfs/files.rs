@@ -1,4 +1,4 @@
-//! Looks into HDFS, without going through any link.
+//! Inspects HDFS, bypassing the proxy.
 
 use anyhow::{Context, Result};
 use bytes::Bytes;
@@ -8,7 +8,7 @@ use tokio::runtime::Runtime;
 
 use super::server::Hdfs;
 
-/// The folder of one topic.
+/// The directory of one topic.
 pub(super) struct Folder {
     runtime: Runtime,
     client: Client,
@@ -28,13 +28,13 @@ impl Folder {
         Folder { runtime, client, path: format!("/topics/{topic}") }
     }
 
-    /// It blocks, on a thread of its own, so that async tests may call it too.
+    /// Blocks on a dedicated thread, so async tests can call it.
     fn run<T: Send>(&self, call: impl Future<Output = hdfs_native::Result<T>> + Send) -> Result<T> {
         let run = || self.runtime.block_on(async { tokio::time::timeout(DEADLINE, call).await });
         Ok(std::thread::scope(|scope| scope.spawn(run).join().unwrap())??)
     }
 
-    /// Relative paths are below the folder.
+    /// Resolves a path against the directory.
     fn at(&self, path: &str) -> String {
         if path.starts_with('/') { path.to_owned() } else { format!("{}/{path}", self.path) }
     }
@@ -59,7 +59,6 @@ impl Folder {
         Ok(names)
     }
 
-    /// Of all files below the folder.
     pub(super) fn lengths(&self) -> Result<Vec<usize>> {
         let all = self.run(self.client.list_status(&self.path, true))?;
         Ok(all.iter().filter(|file| !file.isdir).map(|file| file.length).collect())

@@ -44,7 +44,7 @@ struct Worker {
 }
 
 impl Worker {
-    /// It looks for libraries in `hdfs`'s folder first.
+    /// The library search path starts with the directory of `hdfs`.
     fn start(realm: &Realm, hdfs: &Hdfs, broker: SocketAddr) -> Result<Worker> {
         let address = vltava::free_address()?;
         let arguments = format!(

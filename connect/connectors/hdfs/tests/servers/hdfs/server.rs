@@ -34,7 +34,6 @@ pub(super) fn local(port: u16) -> SocketAddr {
     ([127, 0, 0, 1], port).into()
 }
 
-/// Sends a command to one of the Java programs.
 pub(super) fn ask(address: SocketAddr, command: &str) -> Result<String> {
     let (mut connection, mut answer) = (TcpStream::connect(address)?, String::new());
     connection.set_read_timeout(Some(DEADLINE))?;

@@ -12,7 +12,7 @@ use e2e::platform::DEADLINE;
 use futures_util::future::BoxFuture;
 use tokio::runtime::Runtime;
 
-/// Orders go to the folders `land=a`, `land=b` and `land=c` in turn.
+/// Orders rotate through `land=a`, `land=b` and `land=c`.
 pub(super) const BY_LAND: &str = "partitioner.class=FieldPartitioner;partition.field.name=land";
 
 /// JSON files of 6 records, unless `pairs` say otherwise. They are separated by semicolons.
@@ -64,12 +64,12 @@ impl ErrantRecordReporter for NoTolerance {
     }
 }
 
-/// It has partition 0 of one topic. To drop it is to kill it.
+/// Owns partition 0 of one topic. Dropping it simulates a crash.
 pub(super) struct Task {
     task: Box<dyn SinkTask>,
     runtime: Runtime,
     partition: TopicPartition,
-    /// Where it has asked to begin.
+    /// The requested start offset.
     pub(super) start: Option<i64>,
     put: i64,
 }
@@ -85,7 +85,6 @@ impl Task {
         Task::open_at(config, topic, None)
     }
 
-    /// With the offset of the connector's group.
     pub(super) fn open_at(
         config: &Config,
         topic: &str,
@@ -125,7 +124,7 @@ impl Task {
         self.put(offsets.start, offsets.map(order))
     }
 
-    /// Returns what may be committed.
+    /// Returns the committable offset.
     pub(super) fn commit(&mut self) -> Result<i64, ConnectError> {
         let put = SinkOffsets::from([(self.partition.clone(), self.put)]);
         Ok(run(&self.runtime, self.task.pre_commit(&put))?[&self.partition])

@@ -83,7 +83,7 @@ fn the_example_makes_a_table_of_parquet_files() -> Result<()> {
 }
 
 #[test]
-fn a_topic_that_was_created_again_needs_a_new_folder() -> Result<()> {
+fn recreated_topic_needs_new_directory() -> Result<()> {
     let (platform, folder) = (Platform::start()?, Folder::new(&SHARED, "anew"));
     let sink = |pairs| platform.put_connector("anew", &text_sink(SHARED.address(0), "anew", pairs));
     create(&platform, "anew", 1)?;

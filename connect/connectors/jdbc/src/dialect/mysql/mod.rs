@@ -10,7 +10,7 @@ use crate::url::Url;
 
 const MAX_NAME_CHARS: usize = 64;
 
-/// Most digits after the point that MySQL's `DECIMAL` has.
+/// Maximum scale of MySQL's `DECIMAL`.
 const MAX_SCALE: i32 = 30;
 
 #[derive(Debug)]

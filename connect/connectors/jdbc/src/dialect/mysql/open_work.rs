@@ -1,9 +1,8 @@
-//! Which statements run and which transactions have written. Both lists need the `PROCESS`
-//! privilege.
+//! Lists running statements and writing transactions. Both need the `PROCESS` privilege.
 //!
-//! A statement takes its time and its numbers before InnoDB knows of a transaction, so the
-//! statements count first. The transactions are read from InnoDB's status, because `INNODB_TRX`
-//! shows a copy, which is never renewed while somebody reads it ten times a second.
+//! A statement draws its timestamp and ids before InnoDB sees a transaction, so statements are
+//! listed first. Transactions come from the InnoDB status, because `INNODB_TRX` is a cache that is
+//! never refreshed if it is read ten times per second.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -50,8 +49,7 @@ pub(super) async fn list(conn: &mut Conn, watch: Watch) -> Result<OpenWork, Fail
     Ok(OpenWork { running: running.collect(), held })
 }
 
-/// The transactions that have written; none when the list is not whole. The status quotes
-/// statements, whose text can only add to these.
+/// Parses the writing transactions; `None` if truncated. Quoted statements can only add entries.
 fn writers(status: &str) -> Option<BTreeSet<String>> {
     let (_, list) = status.split_once("LIST OF TRANSACTIONS FOR EACH SESSION:")?;
     if status.contains("... truncated...\n") || !list.contains("END OF INNODB MONITOR OUTPUT") {

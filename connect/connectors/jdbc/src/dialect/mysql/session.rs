@@ -12,15 +12,13 @@ use crate::dialect::{Answer, KEEPALIVE, MAX_STATEMENTS, OpenWork, Purpose, Rows,
 use crate::error::Failure;
 use crate::url::Url;
 
-/// The server waits for a paused task for an hour, not a minute; and no query sees what is not
-/// committed.
+/// Tolerates an hour's pause, and reads only committed data.
 const READING: [&str; 2] = [
     "SET autocommit = 1, net_write_timeout = 3600",
     "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED",
 ];
 
-/// A value that does not fit is an error, and is not cut off; and the key 0 is not replaced by the
-/// next number.
+/// Rejects values instead of truncating them, and preserves an explicit key of 0.
 const WRITING: [&str; 1] = [
     "SET sql_mode = CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'STRICT_ALL_TABLES', 'NO_AUTO_VALUE_ON_ZERO')",
 ];

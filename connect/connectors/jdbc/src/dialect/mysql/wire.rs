@@ -9,7 +9,7 @@ use crate::cell::{Cell, Column, SqlType};
 use crate::error::Failure;
 use crate::time::{self, DAY_US, SECOND_US};
 
-/// The number of the character set that is none.
+/// The id of the `binary` character set.
 const BINARY: u16 = 63;
 
 pub(super) fn column(column: &mysql_async::Column, is_table: bool) -> Column {
@@ -71,7 +71,7 @@ fn cell(value: Value, type_: SqlType) -> Cell {
             _ => Cell::Text(Str::copy(&String::from_utf8_lossy(&bytes))),
         },
         Value::Date(year, month, day, hour, minute, second, us) => {
-            // A date that is none, such as 0000-00-00, stands for an unknown one.
+            // An invalid date such as 0000-00-00 means unknown.
             let Ok(midnight) = DateTime::new(
                 year.cast_signed(),
                 month.cast_signed(),

@@ -3,7 +3,7 @@
 //! A transaction gets its id only when it first writes, after it has taken a number or the time. So
 //! snapshots and `backend_xid` show too little, and the *virtual* ids of `pg_locks` are used, which
 //! a transaction has from its beginning:
-//! * who takes a number holds a `RowExclusiveLock` on the sequence from then to its end;
+//! * drawing a number takes a `RowExclusiveLock` on the sequence until the transaction ends;
 //! * `now()` is the time of `BEGIN`, so that for timestamps each transaction counts, also one that
 //!   has only read so far.
 

@@ -17,7 +17,7 @@ type WireResult<T> = Result<T, Box<dyn Error + Sync + Send>>;
 /// PostgreSQL counts from 2000-01-01.
 const EPOCH_DAYS: i32 = 10_957;
 
-/// What a source makes of `-infinity` and `infinity`. A record has only the milliseconds.
+/// The values for `-infinity` and `infinity`. Records have millisecond precision.
 const INFINITE_DAYS: (i32, i32) = (i32::MIN + EPOCH_DAYS, i32::MAX);
 const INFINITE_MS: (i64, i64) =
     ((i64::MIN + EPOCH_DAYS as i64 * DAY_US).div_euclid(1000), i64::MAX / 1000);

@@ -74,7 +74,7 @@ fn the_fields_are_those_of_jms() {
 }
 
 #[test]
-fn what_would_exhaust_the_stack_or_the_memory_is_refused() {
+fn rejects_input_that_would_exhaust_stack_or_memory() {
     let nulls: &[u8] = &[0xf0, 0, 0, 0, 5, 0, 0, 0xc4, 0, 0x40];
     let cases: [(&[&[u8]], _); 9] = [
         (&[BODY, &LIST.repeat(MAX_DEPTH + 1), &[0x40]], "64 levels"),

@@ -54,7 +54,7 @@ impl<R: AsyncRead> Inbound<R> {
         let size = bytes.as_ref().map_or(0, Bytes::len);
         let message = bytes.and_then(|bytes| decode::message(&bytes));
         self.window.hold(size + message.as_ref().map_or(0, Incoming::size_of_entries));
-        // Nobody takes it while the connection closes.
+        // The receiver is gone while the connection closes.
         self.messages.send((number, message)).ok();
     }
 }

@@ -26,7 +26,7 @@ async fn read(inbound: &mut Inbound<&[u8]>) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn the_library_gets_numbers_and_a_refusal_keeps_its_place() {
+async fn library_receives_numbers_and_errors_keep_their_order() {
     let part = transfer(true, false, &[0; 200_000]);
     let stream = [
         b"AMQP\0\x01\0\0".to_vec(),

@@ -20,7 +20,7 @@ pub(crate) struct Codec {
     frame: Frame,
     head_bytes: usize,
     is_in_body: bool,
-    /// So many bytes of the buffer are known not to have the end of the line or body.
+    /// Bytes already searched for the end of the line or body.
     searched: usize,
 }
 

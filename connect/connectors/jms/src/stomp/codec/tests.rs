@@ -23,7 +23,7 @@ fn frames_are_read_as_the_specification_has_them() {
 }
 
 #[test]
-fn what_is_malformed_or_too_large_is_refused() {
+fn rejects_malformed_or_oversized_frames() {
     let many = format!("MESSAGE\n{}", "a:\n".repeat(MAX_HEADERS + 1));
     let long = format!("MESSAGE\na:{}", "x".repeat(MAX_HEAD_BYTES));
     for (text, expected) in [
@@ -63,7 +63,7 @@ proptest! {
     #![proptest_config(crate::seeded())]
 
     #[test]
-    fn frames_come_back_whatever_the_pieces(
+    fn frames_round_trip_with_any_chunking(
         frames in prop::collection::vec(frame(), 1..4),
         beats in "(\n|\r\n){0,2}",
         piece in 1..50_usize,
@@ -73,7 +73,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_give_the_same_in_pieces_as_at_once(
+    fn chunking_does_not_change_the_result(
         text in "(MESSAGE\n|content-length:[0-3]\n|[a:\\\\\r\né\\x00]){0,24}",
         piece in 1..9_usize,
     ) {

@@ -28,7 +28,7 @@ pub(crate) struct Artemis {
     server: Option<Server>,
     port: u16,
     data: PathBuf,
-    /// Above so many percent of its disk it takes no messages; -1 stands for never.
+    /// Disk usage percentage above which it rejects messages; -1 disables the limit.
     max_disk_usage: i32,
     logs: TempDir,
 }
@@ -133,7 +133,7 @@ impl Artemis {
         })
     }
 
-    /// Tasks go on meanwhile.
+    /// Waits without blocking other tasks.
     pub(crate) async fn until(
         self: &Arc<Self>,
         destination: &str,

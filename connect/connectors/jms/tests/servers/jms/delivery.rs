@@ -1,4 +1,4 @@
-//! Real processes, which are killed, cut off and left without room.
+//! Delivery with real processes under kills, partitions and full disks.
 
 use std::ops::Range;
 

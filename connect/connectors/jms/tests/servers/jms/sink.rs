@@ -81,7 +81,7 @@ async fn key_headers_and_metadata_are_forwarded(scheme: &str) -> Result<()> {
     Ok(())
 }
 
-/// The broker refuses messages for a queue of this name while it has 4,000 bytes.
+/// The broker limits this queue to 4,000 bytes.
 async fn a_full_queue_is_waited_for(scheme: &str) -> Result<()> {
     let (artemis, queue) = (Artemis::shared()?, format!("small.{scheme}"));
     let mut sink = worker::sink(&artemis.config(scheme, &queue, "")).await?;

@@ -1,4 +1,4 @@
-//! What a partition shows in its task's status and gauges.
+//! A partition's status and gauges.
 
 use connect_api::Gauge;
 

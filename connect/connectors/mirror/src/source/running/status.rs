@@ -1,4 +1,4 @@
-//! What a task shows in its status and its gauges.
+//! A task's status and gauges.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ impl Running {
     }
 
     pub(in crate::source) fn gauges(&self) -> Vec<Gauge> {
-        // Nobody knows the end of a source that is away.
+        // End offsets are unknown during an outage.
         let consumer = match &self.state {
             State::Reading(consumer, watch) if watch.seen().outage.is_none() => Some(consumer),
             _ => None,

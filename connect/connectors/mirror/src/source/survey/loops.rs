@@ -6,9 +6,9 @@ use crate::keys::PROVENANCE;
 use crate::offsets::write_claims;
 
 impl Survey {
-    /// A copy that has its original's name, and no header, would be copied back. So a flow claims
-    /// such a topic before it creates the copy, and leaves those alone that the opposite flow has
-    /// claimed. Of two flows that claim at once, at least one sees the other.
+    /// A copy with the same name and no provenance header would be copied back. A flow therefore
+    /// claims such topics first, and skips those claimed by the opposite flow. Of two concurrent
+    /// claims, at least one sees the other.
     pub(super) async fn prevent_loops(
         &mut self,
         topics: &mut Vec<String>,

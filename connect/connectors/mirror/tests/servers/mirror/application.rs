@@ -19,7 +19,7 @@ pub(super) fn point(folder: &Path, client: &str, address: &str) -> Result<()> {
 }
 
 impl Application<'_> {
-    /// Returns the rest of the line in which it says so.
+    /// Returns the rest of the confirmation line.
     pub(super) async fn close(&self, client: &str, address: &str) -> Result<String> {
         point(self.folder, client, "")?;
         let said = format!("{client} closed {address}");

@@ -37,7 +37,7 @@ impl SourceUnderTest for Mirror {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn both_dialects_do_what_every_source_has_to() {
+async fn both_dialects_conform() {
     for name in ["east-topics", "east-replicator"] {
         let (east, west) = (TestBroker::start(&[]).await, TestBroker::start(&[]).await);
         create(&client_of(&east.bootstrap()), NewTopic::new("orders").with_partitions(1)).await;

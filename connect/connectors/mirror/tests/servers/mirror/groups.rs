@@ -97,7 +97,7 @@ async fn others_write_to_the_copy(is_exactly_once: bool) {
     create(&east.client, NewTopic::new("orders").with_partitions(1)).await;
     commit(&east, "orders", 0).await;
     let config = |name| example(MANUAL, name, (&east.address, &west.address), "");
-    // Before the first task, beside a task, not at all, and between two tasks.
+    // Before the first task, during a task, never, and between tasks.
     for (round, has_other) in (0..).zip([true, true, false, true]) {
         if has_other {
             write(&west.client, copy, 100 + round..101 + round).await;

@@ -17,7 +17,7 @@ async fn recreate(east: &Client, numbers: std::ops::Range<u64>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_the_source_has_lost_is_reported_and_what_it_has_is_copied() {
+async fn reports_source_loss_and_copies_the_rest() {
     let (broker, west) = (TestBroker::start(&[]).await, Site::start(true).await);
     let east = client_of(&broker.bootstrap());
     let config = |more| example(MANUAL, NAME, (&broker.bootstrap(), &west.address), more);

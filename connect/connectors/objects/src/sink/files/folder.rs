@@ -1,4 +1,4 @@
-//! The open files of one Kafka partition in one folder.
+//! The open files of one Kafka partition in one directory.
 
 use std::borrow::Cow;
 
@@ -10,7 +10,7 @@ use crate::sink::file::OpenFile;
 use crate::sink::protocol::StagedFile;
 use crate::sink::settings::Settings;
 
-/// What stands before the extension for values, keys and headers.
+/// File name infixes for values, keys and headers.
 const INFIXES: [&str; 3] = ["", ".keys", ".headers"];
 
 /// Those of values, keys and headers.
@@ -43,7 +43,7 @@ impl Folder {
         let parts = entry.parts.iter().zip(&settings.formats).enumerate();
         let parts = parts
             .filter_map(|(kind, (part, format))| Some((kind, part.as_ref()?, format.as_ref()?)));
-        // The value's file must not get a record that the two others refuse.
+        // The value file must not receive a record that the other two reject.
         for (kind, part, format) in parts.clone().filter(|(kind, ..)| *kind > 0) {
             let schema = self.0[kind].as_ref().map_or(&part.schema, |file| &file.schema);
             format.writer(schema.as_ref())?.write(part)?;

@@ -1,4 +1,4 @@
-//! Which bytes of the files leave the memory.
+//! Selects buffered bytes to spill.
 
 use connect_api::ConnectError;
 
@@ -26,7 +26,7 @@ impl Files {
         files.filter(|file| file.spillable() >= MIN_PIECE_BYTES).try_for_each(OpenFile::spill)
     }
 
-    /// What is to be staged now, and for each whether its file is closed.
+    /// Returns the contents to stage, and whether each file is closed.
     pub(in crate::sink) fn unstaged(&mut self) -> impl Iterator<Item = (&mut Content, bool)> {
         let spilling = self
             .open

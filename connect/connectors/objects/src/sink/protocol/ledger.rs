@@ -1,4 +1,4 @@
-//! [`Ledger`]: the object in the store that says which records of a Kafka partition are written.
+//! [`Ledger`]: the object that tracks a partition's written records.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +13,7 @@ pub(crate) enum Form {
     Whole,
 }
 
-/// A complete file, whose bytes lie in pieces beside the ledger.
+/// A complete file, staged in pieces next to the ledger.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StagedFile {
     /// Its path without the extension.
@@ -30,7 +30,6 @@ pub(crate) struct StagedFile {
 }
 
 impl StagedFile {
-    /// It has no record yet.
     pub(crate) fn new(stem: String, extension: String, first: i64) -> StagedFile {
         let (pieces, form) = (Vec::new(), Form::Split);
         StagedFile {

@@ -77,7 +77,6 @@ impl Protocol {
         matches!(self.phase, Phase::Superseded)
     }
 
-    /// Whether it takes a claim.
     pub(crate) fn is_idle(&self) -> bool {
         matches!(self.phase, Phase::Idle)
     }

@@ -64,8 +64,7 @@ impl Protocol {
         self.has_uncommitted_claim = false;
     }
 
-    /// The partition is given up. If Kafka has committed all claims, the ledger forgets them: a
-    /// person who now resets the offsets gets the records written again.
+    /// Releases the partition. Committed claims are cleared, so an offset reset rewrites records.
     pub(crate) fn release(&mut self) {
         let is_outdated = |ledger: &&Ledger| {
             (ledger.from < ledger.next || ledger.is_before_commit)

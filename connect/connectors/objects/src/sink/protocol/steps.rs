@@ -1,4 +1,4 @@
-//! What the protocol asks of the store, and what follows from the answers.
+//! The protocol's store requests and their handling.
 
 use object_store::UpdateVersion;
 
@@ -7,7 +7,7 @@ use super::{Ledger, Phase, Protocol, StagedFile};
 /// A store that fails now and then might never take all in one attempt.
 const DELETES_PER_STEP: usize = 64;
 
-/// What is to be done in the store. A step that has failed or got no answer is simply done again.
+/// An idempotent store operation.
 #[derive(Clone, Debug)]
 pub(crate) enum Step {
     Read,
@@ -63,8 +63,7 @@ impl Protocol {
                 }
                 self.delete_pieces()
             }
-            // Whoever has staged them has read a ledger that this claim replaces, and can never
-            // claim them.
+            // Their writer read a ledger that this claim replaces, so it can never claim them.
             (Phase::Listing(ledger), Outcome::Listed(pieces)) => {
                 (self.waste, self.has_listed) = (pieces, true);
                 Phase::Writing(ledger)

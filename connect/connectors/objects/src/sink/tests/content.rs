@@ -42,7 +42,7 @@ async fn files_end_at_a_newer_schema_and_an_older_one_is_projected() {
 }
 
 #[tokio::test]
-async fn keys_headers_and_tombstones_get_files_of_their_own() {
+async fn keys_headers_and_tombstones_get_separate_files() {
     let mut records = letters(0, "a-b");
     for record in &mut records {
         record.record.key = text(&format!("k{}", record.offset));
@@ -63,7 +63,7 @@ async fn keys_headers_and_tombstones_get_files_of_their_own() {
 }
 
 #[tokio::test]
-async fn a_record_whose_key_is_refused_is_in_no_file() {
+async fn record_with_rejected_key_is_in_no_file() {
     let mut records = letters(0, "ab-c");
     [0, 3].into_iter().for_each(|index| records[index].record.key = text("k"));
     let more = "flush.size=2; store.kafka.keys=true; keys.format.class=StringFormat; behavior.on.null.values=ignore";
@@ -86,7 +86,7 @@ fn a_problem_names_its_key() {
 }
 
 #[test]
-fn a_folder_that_azure_would_refuse_is_a_fault_of_its_record() {
+fn directory_invalid_on_azure_fails_its_record() {
     let more = "azblob.account.name=a; azblob.account.key=a2V5; partitioner.class=Field; partition.field.name=f";
     let is_taken = |cloud, field| {
         let settings = Settings::new(cloud, &config(more)).unwrap();

@@ -123,7 +123,6 @@ impl Task {
     }
 }
 
-/// Returns the objects under a directory, keyed by relative path.
 async fn objects(store: &InMemory, folder: &str) -> BTreeMap<String, String> {
     let mut objects = BTreeMap::new();
     for object in store.list(Some(&folder.into())).try_collect::<Vec<_>>().await.unwrap() {

@@ -8,14 +8,12 @@ use super::entry::{self, Entry};
 
 const FILES: &str = "files";
 
-/// Number of entries at which a page is full.
 const FULL: usize = 256;
 
 #[derive(Debug, Default)]
 pub(super) struct Pages {
     /// The time of the newest entry of each page.
     newest_ms: Vec<i64>,
-    /// The page that is being filled.
     open: Option<(usize, Vec<Entry>)>,
 }
 

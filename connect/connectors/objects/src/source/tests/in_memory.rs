@@ -35,7 +35,6 @@ impl Test {
         )
     }
 
-    /// Polls and commits until `is_done`, or until the task fails.
     pub(super) async fn read(
         &self,
         task: &mut S3SourceTask,

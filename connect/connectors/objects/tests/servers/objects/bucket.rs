@@ -44,7 +44,6 @@ pub(crate) async fn list(s3: &S3, folder: &str) -> Result<Vec<ObjectMeta>> {
     Ok(client(s3).list(Some(&folder.into())).try_collect().await?)
 }
 
-/// Returns the files under a directory, keyed by path.
 pub(crate) async fn files(s3: &S3, folder: &str) -> Result<BTreeMap<String, Bytes>> {
     let client = &client(s3);
     let reads = list(s3, folder).await?.into_iter().map(|object| async move {
@@ -55,7 +54,6 @@ pub(crate) async fn files(s3: &S3, folder: &str) -> Result<BTreeMap<String, Byte
     futures_util::stream::iter(reads).buffered(4).try_collect().await
 }
 
-/// For tests that have no runtime.
 pub(crate) fn block_on<T>(call: impl Future<Output = Result<T>>) -> Result<T> {
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(call)
 }

@@ -98,7 +98,7 @@ fn duckdb_reads_our_files() -> Result<()> {
     let rows: Vec<_> = (0..ROWS).map(|n| row(&schema, n)).collect();
     for codec in ["none", "snappy", "gzip", "lz4", "zstd"] {
         fs::write(folder.path().join("ours.parquet"), write(&format(codec), &rows)?)?;
-        // The conditions are decided by the statistics.
+        // DuckDB evaluates these predicates against the column statistics.
         let some = "SELECT count(*) FROM 'ours.parquet' WHERE price < -29.9 OR price > 29.9;
             SELECT count(*) FROM 'ours.parquet' WHERE name = 'č7' AND id >= 5000;
             SELECT stats_min_value, stats_max_value FROM parquet_metadata('ours.parquet') WHERE path_in_schema = 'price' AND row_group_id = 1;";

@@ -1,4 +1,4 @@
-//! Ten times the usual size.
+//! Sink tests at ten times the usual scale.
 
 use std::time::{Duration, Instant};
 

@@ -1,10 +1,10 @@
-//! What is known of the transaction that is being read.
+//! State of the current transaction.
 
 use std::collections::HashSet;
 
 use connect_api::Value;
 
-/// A rollback to one that was forgotten counts as a rollback of the whole transaction.
+/// A rollback to an evicted savepoint is treated as a full rollback.
 const MAX_SAVEPOINTS: usize = 10_000;
 
 #[derive(Default)]
@@ -16,7 +16,7 @@ pub(super) struct Open {
     /// Only MySQL logs `XA START`.
     pub(super) xa_id: Option<u64>,
     has_captured_rows: bool,
-    /// Those that were set after the last captured row.
+    /// Savepoints set after the last captured row.
     savepoints: HashSet<String>,
 }
 
@@ -37,7 +37,7 @@ impl Open {
         self.savepoints.insert(name);
     }
 
-    /// Since the savepoint or, without one, since the beginning.
+    /// Returns whether rows were captured since `savepoint`, or else since the transaction began.
     pub(super) fn has_captured_rows_since(&self, savepoint: Option<&str>) -> bool {
         self.has_captured_rows && !savepoint.is_some_and(|name| self.savepoints.contains(name))
     }

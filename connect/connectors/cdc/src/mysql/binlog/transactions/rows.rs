@@ -1,4 +1,4 @@
-//! The changes in an event of rows, and where they come from.
+//! Converts rows events to changes with their source metadata.
 
 use connect_api::Value;
 use connect_databases::time::SECOND_US;
@@ -13,7 +13,7 @@ use crate::mysql::{ROW, cells, source_details};
 use crate::output::{Change, Output};
 
 impl Transactions<'_> {
-    /// The rows of other tables are not read, so each byte of rows counts as a change.
+    /// Handles a rows event. Uncaptured rows are not parsed, so each byte counts as one change.
     pub(super) async fn rows(
         &self,
         captured: &Captured,

@@ -1,4 +1,4 @@
-//! What the statements in the log do to the open transaction.
+//! Applies binlog statements to the open transaction.
 
 use mysql_async::binlog::events::BinlogEventHeader;
 
@@ -24,7 +24,7 @@ impl Transactions<'_> {
                         "the log has the commit of an XA transaction that was prepared before the connector's first start, when its user lacked XA_RECOVER_ADMIN".to_owned(),
                     ));
                 }
-                // If it were read again, the position would no longer know its transaction.
+                // Skip past it: on a replay, the position would no longer list its transaction.
                 self.move_to(self.end, output);
             }
             Statement::Savepoint(name) => self.open.set_savepoint(name),

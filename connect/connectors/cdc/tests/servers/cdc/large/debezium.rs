@@ -18,7 +18,7 @@ const JARS: &str = "<dependency><groupId>io.debezium</groupId><artifactId>debezi
 
 const UNWRAP: &str = "transforms=u;transforms.u.type=io.debezium.transforms.ExtractNewRecordState";
 
-/// Fields that depend on the moment or the connector, or that the documentation names as different.
+/// Fields that depend on time or the connector, or are documented as different.
 const OWN: [&str; 8] =
     ["ts_ms", "ts_us", "ts_ns", "sequence", "lsn", "txId", "__source_ts_ms", "origin_lsn"];
 
@@ -31,7 +31,7 @@ const KNOWN: [&str; 3] = [
 ];
 
 #[test]
-fn the_records_are_those_of_debezium() {
+fn records_match_debezium() {
     let (db, _turn) = shared(Engine::Postgres);
     let (setup, changes) = include_str!("types.sql").split_once("-- Changes").unwrap();
     db.run(setup);

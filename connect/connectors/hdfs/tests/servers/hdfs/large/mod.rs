@@ -28,7 +28,7 @@ fn a_hundred_thousand_small_files_cost_the_same_each() -> Result<()> {
         assert!(work <= f64::from(most));
     }
     assert_eq!(run.files(10)?, 100_000);
-    // As in a folder of Confluent's connector, only the names of the files say where to go on.
+    // As with Confluent's connector, only file names identify the resume offset.
     let folder = Folder::new(&run.hdfs, "t");
     run.platform.without(Part::Worker, |_| {
         folder.remove(".commits");

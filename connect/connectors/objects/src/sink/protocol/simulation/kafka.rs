@@ -16,8 +16,8 @@ impl Kafka {
         self.topics.last_mut().unwrap()
     }
 
-    /// It may begin with the records of the one before it, and end before that one's claims. A
-    /// person may set its offset at once.
+    /// The new topic can repeat old records and end before the old claims. Its offset may be
+    /// preset.
     pub(super) fn make_topic(&mut self, random: &mut Rng) {
         let kept = if random.bool() { 0 } else { random.usize(..MAX_RECORDS) };
         let mut records: Vec<_> =

@@ -34,7 +34,7 @@ fn each_record_is_in_one_file_and_no_piece_is_left() {
 }
 
 #[test]
-fn no_record_is_dropped_after_a_reset_or_in_a_topic_that_was_made_anew() {
+fn drops_no_record_after_reset_or_topic_recreation() {
     assert_eq!(first_failure(true, None), None);
 }
 

@@ -1,5 +1,4 @@
-//! A task that cuts its files at random, and puts each record into a random folder, as by the wall
-//! clock.
+//! A task that rotates files and picks directories randomly, as a wall clock would.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +12,7 @@ use super::store::Store;
 pub(super) struct Writer {
     pub(super) id: u64,
     pub(super) protocol: Protocol,
-    /// What Kafka had when the task got the partition.
+    /// The committed offset at assignment.
     committed: Option<i64>,
     /// The topic as it was made then.
     topic: usize,
@@ -41,7 +40,7 @@ impl Writer {
         self.position.is_some()
     }
 
-    /// The worker reads the committed offset again. Returns whether the task goes on.
+    /// Rereads the committed offset. Returns whether the task continues.
     pub(super) fn finish_opening(&mut self, kafka: &Kafka, bug: Option<Bug>) -> bool {
         let is_blind = bug == Some(Bug::ClaimsAreReadAgain);
         self.position = if is_blind { self.committed } else { self.protocol.start() }.or(Some(0));

@@ -1,4 +1,4 @@
-//! Ten times the usual size.
+//! Source tests at ten times the usual scale.
 
 use std::time::{Duration, Instant};
 

@@ -40,7 +40,6 @@ fn lines_config(url: &str, folder: &str) -> Value {
     })
 }
 
-/// The keys and values of the committed records of a topic's partition.
 fn committed(platform: &Platform, topic: &str, partition: i32) -> Result<Vec<[String; 2]>> {
     let reading = async {
         let client = Client::new(ClientConfig::new(&platform.address(Part::Broker).to_string()));
@@ -62,7 +61,6 @@ fn committed(platform: &Platform, topic: &str, partition: i32) -> Result<Vec<[St
     block_on(async { tokio::time::timeout(Duration::from_secs(30), reading).await? })
 }
 
-/// Waits for at least `count` committed records and returns them.
 fn until_records(
     platform: &Platform,
     topic: &str,
