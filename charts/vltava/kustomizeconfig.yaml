@@ -1,9 +1,9 @@
 # Tells Kustomize which fields name other objects, so that `namePrefix` and `nameSuffix` change them together with the objects. Copy it to your
 # kustomization and name it there: `configurations: [kustomizeconfig.yaml]`.
 #
-# A topic is named as its Topic object. One that has a `topicName` keeps that name in Kafka: give its object another name, so that Kustomize
-# leaves what refers to the topic alone. Names in a User's ACLs are taken for topics: one of a group changes if a Topic has the same name. A list of topics in one text, such as `topics: a,b` of a Connector, is not changed,
-# and neither is the name of a SchemaRegistry in a `schema.registry.url`.
+# Topic references follow the Topic object's name. If a Topic sets `topicName`, give the object a different name so that Kustomize
+# leaves those references unchanged. Names in a User's ACLs are treated as topics, so a group named like a Topic is renamed too.
+# Comma-separated lists, such as a Connector's `topics: a,b`, and SchemaRegistry names in `schema.registry.url` are not rewritten.
 nameReference:
   - kind: Cluster
     group: vltava.dev

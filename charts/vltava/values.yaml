@@ -1,39 +1,39 @@
-# Image of the operator and, unless `workerImage` says otherwise, of brokers and workers. A change of it restarts
-# no broker and no worker that runs already.
+# Image of the operator, and of brokers and workers unless `workerImage` is set. Changing it does not restart
+# running brokers or workers.
 image:
   repository: vltava
   # Default: the chart's appVersion.
   tag: ""
   pullPolicy: IfNotPresent
 
-# Image of new brokers and workers whose object names none, as repository:tag. Default: the operator's.
+# Image (repository:tag) of new brokers and workers whose resource specifies none. Default: the operator's image.
 workerImage: ""
 
 imagePullSecrets: []
 
-# Namespace whose objects the operator looks after. Default: all namespaces. With one, the operator needs no rights
-# in any other. Of two installations that watch the same namespace one looks after its objects, by the Lease
-# vltava-installation in it, and the other one says so in its log; it takes over within four minutes after the first has
-# gone, or soon after you have deleted the Lease. Install each release into a namespace of its own: of two in one namespace
-# only one works.
+# Namespace to manage. Default: all namespaces. If set, the operator needs no permissions in other namespaces.
+# If two installations watch the same namespace, the holder of its vltava-installation Lease manages it and the
+# other logs the conflict. The other takes over within four minutes after the holder stops, or soon after you
+# delete the Lease. Install each release in a separate namespace: if two share one,
+# only one is active.
 watchNamespace: ""
 
-# Operators beyond the first are standbys: one leads. All of them answer whether a broker may be evicted, and without
-# an answer it stays: with two, a node can be drained that holds one of them.
+# One replica is the leader and the rest are standbys. All serve the eviction webhook, and brokers cannot be evicted
+# while it is unavailable. Use two so that a node running one of them can be drained.
 replicas: 2
 
 evictionWebhook:
-  # Lets `kubectl drain` and everything else that evicts pods take a broker away only when the brokers say that it may
-  # stop, and moves its leaders off before. Without it, the PodDisruptionBudget of each Cluster alone decides: one pod
-  # at a time, whatever its partitions need. Not with `watchNamespace`: it needs an object that belongs to no namespace.
+  # Allows evicting a broker (e.g. by `kubectl drain`) only when it is safe to stop, and moves its leaders first.
+  # If disabled, only each Cluster's PodDisruptionBudget applies: one pod at a time, regardless of partition health.
+  # Not available with `watchNamespace`, because it needs a cluster-scoped object.
   enabled: true
 
-# Log lines as the RUST_LOG variable takes them.
+# Log filter in RUST_LOG syntax.
 log: info
 
 crds:
-  # Whether the chart brings the definitions and upgrades them. They stay when the release is uninstalled, because
-  # everything that they define would go with them.
+  # Whether to install and upgrade the CRDs. They are kept on uninstall, because deleting them
+  # would delete all their resources.
   install: true
 
 serviceAccount:
@@ -49,13 +49,13 @@ resources:
     memory: 128Mi
 
 networkPolicy:
-  # Lets only metrics and probes in. Needs a network plugin that enforces policies.
+  # Restricts ingress to metrics and probes. Requires a network plugin that enforces policies.
   enabled: false
-  # Who may read metrics, as peers of a NetworkPolicy. Default: everybody in the cluster.
+  # NetworkPolicy peers that may read metrics. Default: the whole cluster.
   metricsFrom: []
 
 metrics:
-  # A Service for Prometheus to find.
+  # A Service for Prometheus discovery.
   service: false
   # PodMonitors for the operator, brokers and workers. Needs the Prometheus Operator.
   podMonitors:
@@ -63,11 +63,11 @@ metrics:
     # Labels by which Prometheus selects them.
     labels: {}
     interval: 30s
-  # A PrometheusRule with the alerts of monitoring/rules.yaml. They need the labels that the PodMonitors give.
+  # A PrometheusRule with the alerts in monitoring/rules.yaml. They require the labels added by the PodMonitors.
   rules:
     enabled: false
     labels: {}
-    # Address at which those who get an alert can read docs/guides/operate/alerts.md.
+    # URL of docs/guides/operate/alerts.md, for the alerts' runbook links.
     runbooks: docs/guides/operate/alerts.md
   # ConfigMaps with Grafana's dashboards.
   dashboards:
@@ -76,7 +76,7 @@ metrics:
     labels:
       grafana_dashboard: "1"
 
-# More environment variables, volumes and mounts of the operator's container, as a pod's spec has them.
+# Additional environment variables, volumes and mounts for the operator, in pod spec format.
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
@@ -85,6 +85,6 @@ podAnnotations: {}
 podLabels: {}
 nodeSelector: {}
 tolerations: []
-# Default: operators keep apart from each other where they can.
+# Default: preferred anti-affinity between operator pods.
 affinity: {}
 priorityClassName: ""

@@ -1,8 +1,8 @@
 # shellcheck shell=bash
-# Images without a builder: one layer and a few lines of JSON make an archive that Docker and
+# Creates single-layer image archives, without a builder, that Docker and
 # containerd load. Source after lib.sh.
 
-# image_archive FILE NAME FOLDER CONFIG: writes an image of one layer, the folder's content, with the
+# image_archive FILE NAME FOLDER CONFIG: writes a single-layer image of the directory, with the
 # given configuration (JSON as in the OCI image specification's `config`).
 image_archive() {
   local file=$1 name=$2 folder=$3 config=$4 work layer
@@ -22,7 +22,7 @@ image_archive() {
 }
 
 # copy_programs ROOT FOLDER PATH…: copies files out of a Debian file system together with the shared
-# libraries they need. Plug-ins loaded at run time must be named too: nothing else knows of them.
+# libraries they need. Plugins loaded at run time must be listed explicitly.
 copy_programs() {
   local root=$1 folder=$2 path library
   shift 2

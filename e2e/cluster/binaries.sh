@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Puts Kubernetes and its companions into $CACHE/cluster/bin, one at a time.
+# Installs Kubernetes and related tools into $CACHE/cluster/bin, one at a time.
 #   binaries.sh [NAME…]     all of them, or only the named ones (kind helm kubectl … see the table)
-# Those that conda-forge has in our version come from there where micromamba is installed (seconds instead
-# of minutes); the others are built from Go modules, again only when a module's go.mod or go.sum has changed.
+# Uses conda-forge if micromamba is installed and the version is available (seconds instead of minutes).
+# Other tools are built from Go modules, and rebuilt only when go.mod or go.sum changes.
 # shellcheck source=lib.sh
 source "$(dirname "$0")/lib.sh"
 
@@ -34,7 +34,7 @@ kube-controller-manager kubernetes-server=${KUBERNETES_VERSION#v}
 kube-scheduler          kubernetes-server=${KUBERNETES_VERSION#v}
 "
 
-# kubectl and the API server tell their version from link flags; without them they would say v0.0.0.
+# kubectl and the API server get their version from linker flags, and otherwise report v0.0.0.
 link_flags() {
   local flags="-s -w"
   if [ "$1" = kubernetes ]; then
@@ -47,7 +47,7 @@ link_flags() {
   echo "$flags"
 }
 
-# Takes a program from conda-forge; fails where it cannot be had.
+# Installs a program from conda-forge. Fails if it is unavailable.
 download() {
   local name=$1 package
   package=$(awk -v name="$name" '$1 == name { print $2 }' <<<"$PACKAGES")

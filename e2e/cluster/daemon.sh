@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# A Docker daemon of our own, for machines where none runs: own data, own socket, own addresses.
+# A private Docker daemon with separate data, socket and addresses, for machines without one.
 #   daemon.sh start | stop
-# It is ended by its pid file only, and does nothing where somebody else's daemon answers.
+# Stops the daemon only by its pid file. Does nothing if another daemon is running.
 # shellcheck source=lib.sh
 source "$(dirname "$0")/lib.sh"
 choose_docker

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Removes the cluster $CLUSTER_NAME, and ends our own Docker daemon when it was the last one.
+# Deletes the cluster $CLUSTER_NAME, and stops the private Docker daemon if no cluster remains.
 # shellcheck source=lib.sh
 source "$(dirname "$0")/lib.sh"
 choose_docker

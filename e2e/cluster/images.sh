@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes archives of the images that kubeadm and kind expect on a node, each from nothing but the
+# Builds archives of the images that kubeadm and kind expect on a node, each containing only the
 # binary it runs, in $IMAGES. Needs binaries.sh and rootfs.sh before it.
 # shellcheck source=lib.sh
 source "$(dirname "$0")/lib.sh"
@@ -35,7 +35,7 @@ program_into() {
   fi
 }
 
-# kubeadm's manifests name these programs without a folder.
+# kubeadm's manifests refer to these programs without a path.
 control_plane() {
   local name root
   for name in kube-apiserver kube-controller-manager kube-scheduler; do
@@ -51,8 +51,8 @@ control_plane() {
   image_archive "$IMAGES/coredns.tar" "registry.k8s.io/coredns/coredns:$COREDNS_TAG" "$root" '{"Entrypoint": ["/coredns"]}'
 }
 
-# Without the libraries of iptables' plug-ins (libm for `statistic`) all looks well, and every Service
-# with two endpoints is broken: hence the ldd over the plug-ins as well.
+# If a library of an iptables plugin is missing (libm for `statistic`), every Service
+# with two endpoints silently breaks, so run ldd on the plugins too.
 kube_proxy() {
   local root plugins
   root=$(folder)
@@ -78,7 +78,7 @@ kube_proxy() {
 pause() {
   local root source
   root=$(folder)
-  # Nothing has brought its source where the programs come from conda-forge.
+  # The source has not been downloaded if the programs came from conda-forge.
   (cd "$HERE/modules/kubernetes" && go mod download k8s.io/kubernetes)
   source=$(cd "$HERE/modules/kubernetes" && GOFLAGS=-mod=readonly go list -m -f '{{.Dir}}' k8s.io/kubernetes)
   cc -Os -Wall -static -DVERSION="$PAUSE_TAG" -o "$root/pause" "$source/build/pause/linux/pause.c"

@@ -12,7 +12,7 @@ nodes:
     labels:
       topology.kubernetes.io/zone: b
 kubeadmConfigPatches:
-  # One API server on a busy machine: leases of the control plane's own parts must not run out for lack of CPU.
+  # Keep control plane leases from expiring on a busy machine.
   - |
     kind: ClusterConfiguration
     etcd:
@@ -25,7 +25,7 @@ kubeadmConfigPatches:
     scheduler:
       extraArgs:
         leader-elect: "false"
-  # The operator is killed at step after step: without this a container that ends waits ten seconds and more.
+  # Tests kill the operator repeatedly. The default restart backoff is ten seconds or more.
   - |
     kind: KubeletConfiguration
     apiVersion: kubelet.config.k8s.io/v1beta1

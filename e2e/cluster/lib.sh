@@ -20,12 +20,12 @@ die() {
   exit 1
 }
 
-# hash_of FILE…: one short hash over contents and names of files and folders of this directory.
+# hash_of FILE…: prints a short hash of the names and contents of paths in this directory.
 hash_of() {
   (cd "$HERE" && find "$@" -type f -print0 | LC_ALL=C sort -z | xargs -0 sha256sum) | sha256sum | cut -c1-16
 }
 
-# Holds an exclusive lock until this shell ends, so that two runs do not make the same thing at once.
+# Holds an exclusive lock until this shell exits, to serialize concurrent builds.
 # Programs that outlive the shell must be started with {LOCK_FD}>&- or they would hold it too.
 lock() {
   mkdir -p "$CLUSTER_CACHE"
@@ -33,11 +33,11 @@ lock() {
   flock "$LOCK_FD"
 }
 
-# Whether a Docker daemon answers that is not ours: then its network and kind's own node image serve.
+# Whether an external Docker daemon is running. If so, its network and kind's node image are used.
 foreign_docker() { [ -z "${VLTAVA_OWN_DOCKER:-}" ] && docker info >/dev/null 2>&1; }
 
-# Points `docker` and `kind` at our own daemon if no other one answers. Debian's client fits Debian's
-# daemon; a newer one that lies earlier in PATH may not.
+# Points `docker` and `kind` at the private daemon if no other is running. Debian's client matches Debian's
+# daemon; a newer one earlier in PATH may not.
 choose_docker() {
   if ! foreign_docker; then
     # Short on purpose: the path of a socket may have 107 characters at most.
@@ -48,7 +48,7 @@ choose_docker() {
   export PATH=$BIN:$PATH
 }
 
-# remove_images REPOSITORY [TAG]: frees the disk of images that no cluster uses, but for one.
+# remove_images REPOSITORY [TAG]: removes unused images, except TAG.
 remove_images() {
   docker image ls --format '{{.Repository}}:{{.Tag}}' "$1" | grep -vx -e "${2:-}" -e "${2:-}-files" |
     xargs --no-run-if-empty docker image rm >/dev/null 2>&1 || true

@@ -37,7 +37,7 @@ else
   docker build --tag "$image" --build-arg CARGO_ARGUMENTS="${*:2}" "$root" >&2
 fi
 say "image $image: $(docker image inspect --format '{{.Size}}' "$image") bytes"
-# The chart asks for this name when it is given none.
+# The chart's default image name.
 default=vltava:$(sed -n 's/^appVersion: *//p' "$root/charts/vltava/Chart.yaml")
 docker tag "$image" "$default"
 kind load docker-image --name "$CLUSTER_NAME" "$image" "$default" >&2

@@ -11,7 +11,7 @@ manifests() {
   local kind
   mkdir -p "$ROOTFS/kind/manifests"
   cp "$HERE/node/default-cni.yaml" "$ROOTFS/kind/manifests/"
-  # kind's own storage manifest lies in its source as a Go string around the names of its images.
+  # kind's storage manifest is a Go string in its source, with image names interpolated.
   kind=$(cd "$HERE/modules/kind" && GOFLAGS=-mod=readonly go list -m -f '{{.Dir}}' sigs.k8s.io/kind)
   sed -n '/^const defaultStorageManifest = `/,/^`$/p' "$kind/pkg/build/nodeimage/const_storage.go" |
     sed -e '1d;$d' -e "s|\` + storageProvisionerImage + \`|localhost/local-path-provisioner:$LOCAL_PATH_TAG|" \
@@ -53,7 +53,7 @@ preload() {
   local archive layer
   for archive in "$IMAGES"/*.tar; do
     ctr_images import --snapshotter overlayfs "$archive" >/dev/null
-    # Unpacked, the layer itself is dead weight: half of the node image.
+    # The packed layers are no longer needed, and make up half of the node image.
     for layer in $(tar --extract --to-stdout --file "$archive" config.json | jq -r '.rootfs.diff_ids[]'); do
       ctr_content rm "$layer" >/dev/null 2>&1 || true
     done

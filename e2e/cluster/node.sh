@@ -1,20 +1,20 @@
 #!/usr/bin/env bash
-# Hurts a node of a cluster as a test does, and makes it whole again. A node's name is its container's.
-#   node.sh off NODE         its power goes: everything on it ends at once
-#   node.sh on NODE          it starts again with the disk it had
-#   node.sh api-away NODE    its API server ends and stays away
-#   node.sh api-back NODE    its API server starts again
-#   node.sh empty-folder NODE FOLDER    everything in the folder of a volume is deleted
+# Injects and repairs node faults. NODE is the name of the node's container.
+#   node.sh off NODE         powers the node off
+#   node.sh on NODE          restarts it with the same disk
+#   node.sh api-away NODE    stops its API server
+#   node.sh api-back NODE    restarts its API server
+#   node.sh empty-folder NODE FOLDER    empties a volume's directory
 #   node.sh kill NODE CONTAINER         the process of a pod's container gets SIGKILL
 #   node.sh freeze NODE CONTAINER       it gets SIGSTOP
 #   node.sh reach-host NODE             its pods can connect to this machine; prints the address
-#   node.sh add-address NODE LAST       it answers for one more address of its network, which ends with LAST; prints the address
+#   node.sh add-address NODE LAST       adds an address ending in LAST; prints the address
 #   node.sh in-network NODE PROGRAM...  a program of this machine runs in its network namespace
 # shellcheck source=lib.sh
 source "$(dirname "$0")/lib.sh"
 choose_docker
 
-# The kubelet runs what lies in this folder, and ends what is taken out of it.
+# The kubelet's static pod directory: removing a manifest stops its pod.
 MANIFEST=/etc/kubernetes/manifests/kube-apiserver.yaml
 PARKED=/etc/kubernetes/kube-apiserver.yaml
 # The kubelet needs a moment to see it; after that the server is not started again.
@@ -27,12 +27,12 @@ case $action in
   api-away)
     docker exec "$node" mv "$MANIFEST" "$PARKED"
     sleep "$NOTICE_S"
-    # Gone, and not on its way for as long as its clients take.
+    # Stop immediately instead of waiting for clients to disconnect.
     docker exec "$node" pkill -KILL kube-apiserver || true
     ;;
   api-back) docker exec "$node" sh -c "[ -e $MANIFEST ] || mv $PARKED $MANIFEST" ;;
   empty-folder)
-    # Volumes of kind's clusters lie there; nothing else is to be emptied.
+    # Only kind's volume directories may be emptied.
     [[ ${3:-} == /var/local-path-provisioner/?* && $3 != *..* ]] || die "no folder of a volume: ${3:-}"
     docker exec "$node" find "$3" -mindepth 1 -delete
     ;;

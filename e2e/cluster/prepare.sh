@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Makes all that a cluster needs and keeps it in the cache by content: Kubernetes' programs, and the
+# Builds the cluster's prerequisites and caches them by content: Kubernetes' programs, and the
 # node's file system where no registry serves kind's own node image. No daemon is needed.
 # shellcheck source=lib.sh
 source "$(dirname "$0")/lib.sh"
 
-# In the background of `cargo xtask test` this leads a process group of its own: end the whole of it
-# (compilers, debootstrap) if the test run ends before we do.
+# Under `cargo xtask test` this runs in the background as a process group leader. Kill the whole group
+# (compilers, debootstrap) if the test run exits first.
 if [ "$(ps -o pgid= $$ | tr -d ' ')" = $$ ]; then
   (
     parent=$PPID

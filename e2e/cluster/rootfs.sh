@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Makes the file system of a kind node in $ROOTFS: Debian by debootstrap, kind's own base files from
-# the Go module cache, Kubernetes' programs from binaries.sh. What kind's images/base/Dockerfile does,
-# on a machine that cannot pull the image it starts from.
+# Builds the file system of a kind node in $ROOTFS: Debian from debootstrap, kind's base files from
+# the Go module cache, Kubernetes from binaries.sh. Equivalent to kind's images/base/Dockerfile,
+# for machines that cannot pull its base image.
 # shellcheck source=lib.sh
 source "$(dirname "$0")/lib.sh"
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # An OCI runtime for machines that lack CAP_SYS_RESOURCE: `docker run --privileged` asks for all
-# capabilities, and runc fails if one cannot be given. This takes that one out of what is asked for,
+# capabilities, and runc fails if one is unavailable. This wrapper drops that capability,
 # raises a negative oom_score_adj (which needs it) to 0, and runs runc.
 set -euo pipefail
 

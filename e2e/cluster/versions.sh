@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034
 # Versions that must agree with each other. Go modules are pinned in modules/*/go.mod; what kubeadm
-# looks for under which tag is fixed by the Kubernetes version, so the tags stand here beside it.
+# looks for under which tag is fixed by the Kubernetes version, so the tags are defined here too.
 KUBERNETES_VERSION=v1.34.3
 ETCD_TAG=3.6.5-0
 COREDNS_TAG=v1.12.1

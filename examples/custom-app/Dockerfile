@@ -9,5 +9,5 @@ RUN cargo build --release --manifest-path examples/custom-app/Cargo.toml --targe
 FROM gcr.io/distroless/cc-debian12:nonroot
 COPY --from=build /target/release/custom-app /custom-app
 USER 65532:65532
-# The operator gives the arguments.
+# The operator supplies the arguments.
 ENTRYPOINT ["/custom-app"]

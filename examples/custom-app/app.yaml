@@ -8,7 +8,7 @@ spec:
     name: demo
   image: anagrams:1
   replicas: 2
-  # The operator cannot see in the image which topics the workers need rights to.
+  # The operator cannot infer from the image which topics the workers need access to.
   access:
     reads: [lines]
     writes: [anagram-counts]

@@ -33,7 +33,7 @@ spec:
         - name: minute
           windowedBy:
             tumbling: 1m
-            # The partitions of `orders` are not read in step.
+            # One partition of `orders` may be read ahead of another.
             grace: 1h
         - name: orders-per-minute
           count: {}

@@ -1,4 +1,4 @@
-# Results have the times of their events, which are long past: a retention by time would delete them.
+# Results keep their old event timestamps, so time-based retention would delete them.
 apiVersion: vltava.dev/v1alpha1
 kind: Topic
 metadata:

@@ -1,5 +1,5 @@
 # Where the pipeline runs. `vltava up` starts a broker, a schema registry and a Connect worker in its own process;
-# on Kubernetes the operator makes pods of these three objects.
+# on Kubernetes the operator creates pods for these three resources.
 apiVersion: vltava.dev/v1alpha1
 kind: Cluster
 metadata:

@@ -1,4 +1,4 @@
-# Writes the orders as Parquet files, in a folder for the day on which they were placed.
+# Writes the orders as Parquet files, partitioned by order date.
 apiVersion: vltava.dev/v1alpha1
 kind: Connector
 metadata:
@@ -14,7 +14,7 @@ spec:
     aws.access.key.id: test
     aws.secret.access.key: testtest
     topics: shop-orders
-    # Leaves out the records of transactions that the source has not committed.
+    # Skips records of uncommitted transactions.
     consumer.override.isolation.level: read_committed
     value.converter: io.confluent.connect.avro.AvroConverter
     value.converter.schema.registry.url: http://demo-registry:8081

@@ -7,7 +7,7 @@ CREATE DATABASE reports OWNER example;
 SET ROLE example;
 CREATE TABLE orders (id serial PRIMARY KEY, item text NOT NULL, price numeric(9,2), card text);
 
--- This one has no column for cards, and takes no negative price.
+-- This table has no card column and rejects negative prices.
 \connect reports
 SET ROLE example;
 CREATE TABLE orders (id integer PRIMARY KEY, item text NOT NULL, price numeric(9,2) CHECK (price >= 0));

@@ -12,17 +12,17 @@ spec:
     connection.user: example
     connection.password: example
     topics: shop-orders
-    # Leaves out the records of transactions that the source has not committed.
+    # Skips records of uncommitted transactions.
     consumer.override.isolation.level: read_committed
     table.name.format: orders
     auto.evolve: true
-    # A record that the sink reads again after a crash changes nothing.
+    # Makes redelivery after a crash idempotent.
     insert.mode: upsert
     pk.mode: record_value
     pk.fields: id
     value.converter: io.confluent.connect.avro.AvroConverter
     value.converter.schema.registry.url: http://demo-registry:8081
-    # A row that the database refuses goes to this topic, with the reason in its headers.
+    # Rows that the database rejects go to this topic, with the reason in the headers.
     errors.tolerance: all
     errors.deadletterqueue.topic.name: refused-orders
     errors.deadletterqueue.topic.replication.factor: 1

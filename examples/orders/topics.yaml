@@ -1,4 +1,4 @@
-# The orders in Avro, and those of them that the other database refuses.
+# The orders in Avro, and the dead letter topic for rejected orders.
 apiVersion: vltava.dev/v1alpha1
 kind: Topic
 metadata:

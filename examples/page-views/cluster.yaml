@@ -1,5 +1,5 @@
 # Where the pipeline runs. `vltava up` starts one broker and one Connect worker in its own process;
-# on Kubernetes the operator makes pods and volumes of these two objects.
+# on Kubernetes the operator creates pods and volumes for these two resources.
 apiVersion: vltava.dev/v1alpha1
 kind: Cluster
 metadata:

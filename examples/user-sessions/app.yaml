@@ -1,4 +1,4 @@
-# The clicks of each session. A session is over when its user has not clicked for five minutes, by the times of the clicks.
+# Clicks per session. A session closes after five minutes of inactivity, in event time.
 apiVersion: vltava.dev/v1alpha1
 kind: StreamsApp
 metadata:

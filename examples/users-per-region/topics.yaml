@@ -1,4 +1,4 @@
-# Moves as they are written down, each user's region, and how many users each region has.
+# The raw moves, each user's region, and the user count per region.
 apiVersion: vltava.dev/v1alpha1
 kind: Topic
 metadata:

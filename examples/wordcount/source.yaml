@@ -1,5 +1,5 @@
 # Each line of lines.txt becomes a record of the topic `lines`; lines appended later follow.
-# Under `vltava up` the path starts at this folder, on Kubernetes at the worker's volume.
+# Relative to this directory under `vltava up`, and to the worker's volume on Kubernetes.
 apiVersion: vltava.dev/v1alpha1
 kind: Connector
 metadata:

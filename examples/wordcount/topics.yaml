@@ -1,4 +1,4 @@
-# What flows through the pipeline: lines of text in, a count for each word out.
+# The pipeline's topics: lines of text in, a count for each word out.
 apiVersion: vltava.dev/v1alpha1
 kind: Topic
 metadata:

@@ -7,7 +7,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'Broker {{ $labels.namespace }}/{{ $labels.pod }} does not answer.'
+          summary: 'Broker {{ $labels.namespace }}/{{ $labels.pod }} is not responding.'
           runbook_url: docs/guides/operate/alerts.md#vltavabrokerdown
       - alert: VltavaNoActiveController
         expr: max by (namespace, vltava_cluster) (vltava_broker_has_controller) == 0
@@ -109,14 +109,14 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'No Vltava operator leads.'
+          summary: 'No Vltava operator is the leader.'
           runbook_url: docs/guides/operate/alerts.md#vltavaoperatornotleading
       - alert: VltavaObjectsStalled
         expr: max by (kind) (vltava_operator_objects{state="stalled"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value }} objects of kind {{ $labels.kind }} wait for a person.'
+          summary: '{{ $value }} objects of kind {{ $labels.kind }} are stalled and need manual intervention.'
           runbook_url: docs/guides/operate/alerts.md#vltavaobjectsstalled
       - alert: VltavaClusterNotReady
         expr: max(vltava_operator_objects{kind="Cluster",state="working"}) > 0
@@ -130,12 +130,12 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: 'The operator keeps failing at objects of kind {{ $labels.kind }}.'
+          summary: 'The operator repeatedly fails to reconcile objects of kind {{ $labels.kind }}.'
           runbook_url: docs/guides/operate/alerts.md#vltavareconcilesfail
       - alert: VltavaCertificateExpiring
         expr: min by (namespace, cluster, certificate) (vltava_operator_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
         for: 1h
         labels: {severity: critical}
         annotations:
-          summary: 'The certificate of the {{ $labels.certificate }} of Cluster {{ $labels.namespace }}/{{ $labels.cluster }} ends in {{ $value | humanizeDuration }}.'
+          summary: 'The {{ $labels.certificate }} certificate of Cluster {{ $labels.namespace }}/{{ $labels.cluster }} expires in {{ $value | humanizeDuration }}.'
           runbook_url: docs/guides/operate/alerts.md#vltavacertificateexpiring

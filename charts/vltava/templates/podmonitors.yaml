@@ -1,5 +1,5 @@
 {{- if .Values.metrics.podMonitors.enabled }}
-{{- /* By component: the port with the metrics, the label that names the pod's object, and what Prometheus calls that. */}}
+{{- /* Per component: the metrics port, the pod label that names the owner, and its Prometheus label. */}}
 {{- $components := dict
   "operator" (list "http")
   "broker" (list "admin" "cluster" "vltava_cluster")

@@ -1,6 +1,6 @@
 {{- $kind := ternary "ClusterRole" "Role" (empty .Values.watchNamespace) -}}
 {{- $name := include "vltava.fullname" . -}}
-# What the operator does with the objects that it looks after, and with what it makes of them.
+# Permissions on the custom resources and the objects created for them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $kind }}
 metadata:
@@ -14,27 +14,27 @@ rules:
   - apiGroups: [vltava.dev]
     resources: [clusters, topics, users, connects, connectors, streamsapps, rebalances, schemaregistries]
     verbs: [get, list, watch]
-  # The finalizers of topics and users, and of connectors that an older release or a person made.
+  # Finalizers on Topics and Users, and on Connectors from an older release or created manually.
   - apiGroups: [vltava.dev]
     resources: [topics, connectors, users]
     verbs: [patch]
-  # The Connect of a Connector that has workers of its own.
+  # The Connect of a Connector with dedicated workers.
   - apiGroups: [vltava.dev]
     resources: [connects]
     verbs: [create, update]
-  # The User that workers of a protected cluster log in as.
+  # The User that workers of a secured cluster authenticate as.
   - apiGroups: [vltava.dev]
     resources: [users]
     verbs: [create, update, delete]
   - apiGroups: [vltava.dev]
     resources: [clusters/status, topics/status, users/status, connects/status, connectors/status, streamsapps/status, rebalances/status, schemaregistries/status]
     verbs: [patch]
-  # Where the API server enforces permissions of owner references.
+  # Required if the API server enforces owner reference permissions.
   - apiGroups: [vltava.dev]
     resources: [clusters/finalizers, connects/finalizers, connectors/finalizers, streamsapps/finalizers, schemaregistries/finalizers, users/finalizers]
     verbs: [update]
-  # Server-side apply creates and patches. A StatefulSet is deleted when its broker was scaled away and is empty, and that
-  # of workers when its volume templates have to change before there is a volume.
+  # Server-side apply needs create and patch. delete: the StatefulSet of a drained broker after a scale-down, or of
+  # workers whose volume templates must change before a volume exists.
   - apiGroups: [apps]
     resources: [statefulsets]
     verbs: [get, list, watch, create, patch, delete]
@@ -42,57 +42,57 @@ rules:
   - apiGroups: [""]
     resources: [services]
     verbs: [list, watch, create, patch, delete]
-  # Listeners that clients reach by host names. These objects go with their Services.
+  # Routes for host-based listeners. They are deleted with their Services.
   - apiGroups: [networking.k8s.io]
     resources: [ingresses]
     verbs: [create, patch]
   - apiGroups: [gateway.networking.k8s.io]
     resources: [tlsroutes]
     verbs: [create, patch]
-  # Authorities, the certificates of brokers, and the logins of Users. The operator reads a Secret by its name, and lists and watches only
+  # CAs, broker certificates and User credentials. The operator gets Secrets by name, and lists and watches only
   # those with its own labels.
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, list, watch, create, update, patch, delete]
-  # get: what a cluster began with, and that it exists, is in a ConfigMap that outlives it.
+  # get: a cluster's identity is stored in a ConfigMap that outlives the Cluster.
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, list, watch, create, patch]
   - apiGroups: [""]
     resources: [serviceaccounts]
     verbs: [create, patch]
-  # delete: only where a Cluster's persistentVolumeClaimRetentionPolicy says so, after its broker is empty and gone, or
-  # where a volume is to be replaced and everything on it is in sync elsewhere, or where a claim without a volume has to
-  # change. watch: for volumes that are lost.
+  # delete: only for a drained and removed broker under the Cluster's persistentVolumeClaimRetentionPolicy, to
+  # replace a volume whose data is in sync elsewhere, or to change an unbound claim.
+  # watch: to detect lost volumes.
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
     verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [create, patch]
-  # Who reaches protected brokers, and Connect workers that mount Secrets.
+  # Restricts access to secured brokers and to Connect workers that mount Secrets.
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
     verbs: [get, create, patch, delete]
-  # patch: the zone of a broker's node becomes a label of its pod, and its granted eviction an annotation. delete: a pod
-  # gives up its volume only by going.
+  # patch: labels a broker's pod with its zone and annotates approved evictions. delete: a pod
+  # must be deleted to release its volume.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, patch, delete]
   {{- if eq $kind "ClusterRole" }}
-  # Nodes belong to no namespace: an operator of one namespace does without zones.
+  # Nodes are cluster-scoped, so a single-namespace operator has no zone awareness.
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get]
   {{- end }}
   {{- if include "vltava.webhook" . }}
-  # The chart makes it, empty; the operator fills in whom to trust and which brokers to ask about.
+  # The chart creates it empty. The operator fills in the CA bundle and the broker selector.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingwebhookconfigurations]
     resourceNames: [{{ include "vltava.webhook" . }}]
     verbs: [patch]
   {{- end }}
-  # A Lease in each namespace with objects says which installation of the operator looks after them.
+  # A Lease in each managed namespace identifies the operator installation that owns it.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create]
@@ -103,7 +103,7 @@ rules:
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]
-  # list: why a pod or its volume does not come is said in Events alone.
+  # list: only Events explain why a pod or volume is pending.
   - apiGroups: [""]
     resources: [events]
     verbs: [list]
@@ -126,7 +126,7 @@ subjects:
     name: {{ include "vltava.serviceAccount" . }}
     namespace: {{ .Release.Namespace }}
 ---
-# The lease by which one operator leads{{ if include "vltava.webhook" . }}, and the webhook's certificate{{ end }}.
+# The leader election Lease{{ if include "vltava.webhook" . }}, and the webhook's certificate{{ end }}.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -1,6 +1,6 @@
 {{- with include "vltava.webhook" . }}
-# Whether a broker may be evicted is asked here. The operator keeps the webhook of this configuration: there is none
-# until it serves, and only brokers of Clusters that exist are asked about.
+# Validates broker evictions. The operator adds the webhook to this configuration once it is serving,
+# and limits it to brokers of existing Clusters.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
@@ -23,7 +23,7 @@ spec:
       port: 443
       targetPort: webhook
 ---
-# The certificate, which the operator makes and renews.
+# The certificate, which the operator issues and renews.
 apiVersion: v1
 kind: Secret
 metadata:
@@ -35,7 +35,7 @@ type: Opaque
 {{- end }}
 {{- if gt (int .Values.replicas) 1 }}
 ---
-# One operator at a time: whoever drains a node is still answered by the other.
+# Evict one operator at a time so that the webhook stays available during a drain.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -6,7 +6,7 @@ of standard input and output, key TAB value.
     librdkafka.py copy BROKER FROM TO GROUP COUNT
 
 `copy` writes the records of one topic to another, and the group's offsets with them, in transactions; it aborts
-each third one first and does it again.
+every third transaction and retries it.
 """
 
 import sys

@@ -3,7 +3,7 @@
     open_transaction.py BROKER TOPIC ID (known|unknown)
 
 `unknown`: it does not add the partition to the transaction first. A client with that mistake leaves a transaction
-that nobody ends.
+hanging.
 """
 
 import os
@@ -29,5 +29,5 @@ try:
 except Exception as error:
     print(repr(error), file=sys.stderr)
     code = 1
-# At once: closing the producer would end the transaction.
+# Exit immediately: closing the producer would end the transaction.
 os._exit(code)

@@ -18,7 +18,7 @@ import org.apache.kafka.streams.state.*;
 import org.apache.kafka.streams.state.internals.InMemoryWindowBytesStoreSupplier;
 import org.apache.kafka.streams.state.internals.InMemoryWindowStore;
 
-/** Runs the cases of case.rs with Kafka Streams: a line of JSON in for each, and a line out. The argument is a folder for state. */
+/** Runs the cases of case.rs with Kafka Streams, one JSON line in and out per case. The argument is the state directory. */
 public class Topologies {
     static final ObjectMapper JSON = new ObjectMapper();
     static final Serde<String> TEXT = Serdes.String();
@@ -256,7 +256,7 @@ public class Topologies {
             return store.withRetention(Duration.ofDays(1));
         }
 
-        /** Without its cache, Kafka says that a new key had the initial aggregate before. With the cache, or from a store, it had no row. */
+        /** Without a cache, Kafka reports the initial aggregate as a new key's old value. With a cache or store, there is none. */
         KTable<Object, String> withTrueOldRows(KTable<?, String> table) {
             return ((KTable<Object, String>) table).mapValues(v -> v, Materialized.<Object, String, KeyValueStore<Bytes, byte[]>>as(name() + "-rows"));
         }

@@ -6,7 +6,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
- * What Kafka's ProducerPerformance cannot do:
+ * Workloads that Kafka's ProducerPerformance does not support:
  *
  * <pre>
  * Load transactions BROKERS TOPIC RECORDS BYTES RECORDS_A_TRANSACTION
@@ -70,7 +70,7 @@ public final class Load {
         return latencies;
     }
 
-    /** One key after the other, and all over again. */
+    /** Cycles through the keys. */
     private long[] keys(int count) {
         for (long sent = 0; sent < records; sent++) {
             byte[] key = ByteBuffer.allocate(Long.BYTES).putLong(sent % count).array();

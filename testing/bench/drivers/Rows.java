@@ -38,7 +38,7 @@ public final class Rows {
     private final ByteBuffer buffer = ByteBuffer.allocate(4096).order(ByteOrder.LITTLE_ENDIAN);
     private final StringBuilder text = new StringBuilder();
     private final boolean isAvro;
-    /** What each value begins with. */
+    /** The prefix of each value. */
     private final byte[] header;
 
     private Rows(String format, String table) {

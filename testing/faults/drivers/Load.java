@@ -39,15 +39,15 @@ public final class Load {
         }
     }
 
-    /** The harness ends the load by closing our input, or by its own death. */
+    /** The workload stops when the harness closes stdin or exits. */
     private static void waitForEndOfInput() {
         Thread thread = new Thread(() -> {
             try {
                 while (System.in.read() >= 0) {
-                    // Nothing is said there.
+                    // The input is ignored.
                 }
             } catch (java.io.IOException broken) {
-                // As good as its end.
+                // Treat an error as EOF.
             }
             stopped = true;
         });
@@ -153,7 +153,7 @@ public final class Load {
         }
     }
 
-    /** Writes down what the group gives and takes. */
+    /** Logs assignments and revocations. */
     private record Assignments(Map<TopicPartition, OffsetAndMetadata> read) implements ConsumerRebalanceListener {
         @Override
         public void onPartitionsAssigned(Collection<TopicPartition> partitions) {

@@ -4,7 +4,7 @@
     load.py consume NAME BROKERS TOPIC GROUP SETTING=VALUE...
     load.py read NAME BROKERS TOPIC GROUP
 
-`produce` and `consume` go on until standard input ends; `read` reads all there is once, and what
+`produce` and `consume` run until standard input closes; `read` reads all records once, and the offsets that
 `GROUP` has committed. The lines are described in
 the harness (history.rs); times are of CLOCK_MONOTONIC, which all processes of a machine share.
 """
@@ -33,7 +33,7 @@ stopped = threading.Event()
 
 
 def wait_for_end_of_input():
-    """A thread of its own: the harness ends the load by closing our input, or by its own death.
+    """A separate thread stops the workload when the harness closes stdin or exits.
 
     Read without Python's buffers: their locks would be held while the interpreter ends.
     """
@@ -47,7 +47,7 @@ def wait_for_end_of_input():
 
 
 class Log:
-    """Lines on standard output, whole and at once, whichever thread writes them."""
+    """Writes complete lines to standard output immediately, from any thread."""
 
     def __init__(self):
         self.lock = threading.Lock()
@@ -63,9 +63,9 @@ log = Log()
 
 
 class ClientLog(logging.StreamHandler):
-    """Standard error says when and why librdkafka begins a new epoch, and so does a line.
+    """Report librdkafka's epoch bumps on stderr and in the history.
 
-    It then sends again whatever has no answer, also what a partition has already:
+    It then resends all unacknowledged records, including those already appended:
     https://github.com/confluentinc/librdkafka/issues/4953
     """
 
@@ -130,7 +130,7 @@ def produce(name, brokers, topic, partitions, per_second, *more):
                 if left <= 0:
                     break
         except KafkaException as error:
-            # Fatal: this producer writes nothing any more. An application would make another one.
+            # Fatal: an application would have to create a new producer.
             log.line("N", error.args[0].name())
             give_up(producer)
             producer = Producer(configuration, logger=logger)
@@ -139,7 +139,7 @@ def produce(name, brokers, topic, partitions, per_second, *more):
 
 
 def give_up(producer, timeout=0):
-    """Waits for what is on its way; what is not answered then is reported as failed."""
+    """Waits for in-flight records. Any that remain unacknowledged are reported as failed."""
     try:
         producer.flush(timeout)
         producer.purge()
@@ -206,7 +206,7 @@ def read(name, brokers, topic, group):
         {
             "bootstrap.servers": brokers,
             "client.id": name,
-            # Assigned by hand below: the group's offsets can be asked for, and nobody joins.
+            # Manual assignment allows fetching the group's offsets without joining it.
             "group.id": group,
             "enable.auto.commit": False,
             "auto.offset.reset": "error",

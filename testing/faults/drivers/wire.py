@@ -1,10 +1,10 @@
-"""A bad wire between two network interfaces: what comes in on one goes out on the other, later, or not at all.
+"""Forwards frames between two network interfaces with delay and loss.
 
     wire.py ONE OTHER DELAY_MS JITTER_MS LOSS_PERCENT SEED
 
-For kernels without `tc netem`. Each frame has a delay of its own, so that frames also overtake one another. Frames
-are taken and given with the kernel's own header (PACKET_VNET_HDR): checksums that are left to hardware, and packets
-larger than the interface's, pass as they are. Runs until it is ended.
+For kernels without `tc netem`. Each frame is delayed independently, which also reorders them. Frames
+keep the kernel's header (PACKET_VNET_HDR), so offloaded checksums and packets
+larger than the MTU pass unchanged. Runs until terminated.
 """
 
 import heapq

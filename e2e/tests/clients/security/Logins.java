@@ -7,7 +7,7 @@ import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.*;
 
-/** As logins.py, by Kafka's own clients. */
+/** The equivalent of logins.py for Kafka's Java clients. */
 public final class Logins {
     private static final TopicPartition PARTITION = new TopicPartition("orders", 0);
     private static final String MODULES = "org.apache.kafka.common.security.";

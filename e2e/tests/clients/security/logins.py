@@ -1,4 +1,4 @@
-"""Logs in by kafka-python, confluent-kafka or kcat, writes a record and reads it back.
+"""Authenticates with kafka-python, confluent-kafka or kcat, writes a record and reads it back.
 
     logins.py CLIENT < ATTEMPTS
 
@@ -83,7 +83,7 @@ def kafka_python_config(attempt):
 
 
 def keep_last_answers():
-    """kafka-python drops what it reads together with the end of a connection, and every broker closes one right after a refusal."""
+    """kafka-python drops data that arrives with EOF, and brokers disconnect right after rejecting a login."""
     from kafka.net.transport import KafkaSSLTransport
 
     receive = KafkaSSLTransport._sock_recv
@@ -108,7 +108,7 @@ def kafka_python(attempt):
 
 
 def outcome(attempt):
-    """What the client returns or raises first, or the first refusal that it logs: kafka-python goes on trying after one."""
+    """Returns the client's first result, exception or logged rejection, since kafka-python keeps retrying."""
     results = queue.Queue()
 
     class Refusals(logging.Handler):
@@ -128,6 +128,6 @@ def outcome(attempt):
     return attempt["name"] + "\t" + ("ok" if result == attempt["name"] else " ".join(result.split()))
 
 
-# A process for each attempt, so that what is logged belongs to it.
+# One process per attempt keeps the logs separate.
 with multiprocessing.get_context("fork").Pool(4, maxtasksperchild=1) as pool:
     print("\n".join(pool.map(outcome, json.load(sys.stdin), chunksize=1)))

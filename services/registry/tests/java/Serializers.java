@@ -10,7 +10,7 @@ import org.apache.flink.avro.shaded.org.apache.avro.generic.GenericRecordBuilder
 import org.apache.flink.formats.avro.registry.confluent.ConfluentRegistryAvroDeserializationSchema;
 import org.apache.flink.formats.avro.registry.confluent.ConfluentRegistryAvroSerializationSchema;
 
-/** Writes and reads Avro records. Every reader has a client of its own, so that it has to ask the registry. */
+/** Writes and reads Avro records. Each reader has a separate client, which forces a registry lookup. */
 public class Serializers {
     static final String SUBJECT = "users-value";
     static final Schema OLD = user().endRecord();

@@ -36,7 +36,7 @@ class Registry:
 
 
 def confluents_verdicts(pairs):
-    """What the checker in Confluent's Java client says of pairs of Avro schemas."""
+    """Returns the verdicts of Confluent's Java checker on pairs of Avro schemas."""
     source = os.path.join(os.path.dirname(__file__), "ConfluentVerdicts.java")
     lines = "".join(f"{reader}\t{writer}\n" for reader, writer in pairs)
     answers = subprocess.check_output(["java", "-cp", os.environ["FLINK_CLASSPATH"], source], input=lines, text=True)

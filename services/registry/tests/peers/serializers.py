@@ -1,4 +1,4 @@
-"""Writes and reads records of each format. Every reader has a client of its own, so that it has to ask the registry."""
+"""Writes and reads records of each format. Each reader has a separate client, which forces a registry lookup."""
 
 import json
 import sys

@@ -17,7 +17,7 @@ import org.apache.kafka.common.protocol.*;
 public final class Matrix {
     /** Answers of a broker that is not ready yet. */
     private static final String TRANSIENT = ".*(COORDINATOR_LOAD|COORDINATOR_NOT_AVAILABLE|NOT_COORDINATOR|NOT_LEADER|CONCURRENT_TRANS).*";
-    /** They need no right: a client sends them before it has a principal. */
+    /** These need no permission: a client sends them before it has a principal. */
     private static final Set<ApiKeys> OPEN = Set.of(ApiKeys.API_VERSIONS, ApiKeys.SASL_HANDSHAKE, ApiKeys.SASL_AUTHENTICATE);
 
     public static void main(String[] args) throws Exception {
@@ -60,7 +60,7 @@ public final class Matrix {
         }
     }
 
-    /** Makes the topics, groups, transactional ids and ACLs of all cases. Returns the ids of the topics. */
+    /** Creates the topics, groups, transactional ids and ACLs of all cases. Returns the topic ids. */
     private static Map<String, Uuid> prepare(List<Case> cases, String broker) throws Exception {
         String login = "org.apache.kafka.common.security.plain.PlainLoginModule required username=admin password=\"" + Wire.PASSWORD + "\";";
         Map<String, Object> config = Map.of(

@@ -7,9 +7,9 @@ import org.apache.kafka.common.protocol.*;
 import org.apache.kafka.common.protocol.types.Schema;
 import org.apache.kafka.common.record.internal.*;
 
-/** Requests out of YAML, and of responses what authorization decides. */
+/** Builds requests from YAML and extracts authorization results from responses. */
 final class Messages {
-    /** The fields of a response that say what was refused, and of which resources it speaks. */
+    /** Response fields that identify errors and resources. */
     private static final String KEPT =
         "(?i).*errorCode|.*authorizedOperations|name|topic|topicName|resourceName|groupId|key|transactionalId|principalName";
 
@@ -76,7 +76,7 @@ final class Messages {
         for (Map.Entry<String, JsonNode> field : node.properties()) {
             String name = field.getKey();
             JsonNode value = field.getValue();
-            // Which voters and listeners there are is not a matter of rights.
+            // Voters and listeners do not depend on authorization.
             if (name.equals("nodes")) continue;
             String text = value.isContainerNode() ? summary(value)
                 : !name.matches(KEPT) ? ""

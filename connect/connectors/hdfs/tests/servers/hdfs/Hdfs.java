@@ -11,7 +11,7 @@ import org.apache.hadoop.hdfs.server.namenode.NameNode;
 import org.apache.hadoop.io.*;
 import org.apache.hadoop.metrics2.lib.*;
 
-/** One or two NameNodes and a DataNode. The arguments are a folder with core-site.xml, and a port for the test's commands. */
+/** One or two NameNodes and a DataNode. Arguments: the directory with core-site.xml, and the command port. */
 public class Hdfs {
     static final StateChangeRequestInfo BY_USER = new StateChangeRequestInfo(RequestSource.REQUEST_BY_USER);
     static final Configuration conf = new HdfsConfiguration();
@@ -68,7 +68,7 @@ public class Hdfs {
         return "";
     }
 
-    /** The owner and the text of each file in a folder. */
+    /** Returns the owner and contents of each file in a directory. */
     static String cat(Path folder) throws IOException {
         StringBuilder text = new StringBuilder();
         FileSystem files = FileSystem.get(conf);

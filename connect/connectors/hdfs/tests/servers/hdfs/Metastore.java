@@ -17,7 +17,7 @@ import org.apache.hadoop.hive.metastore.conf.MetastoreConf;
 import org.apache.thrift.server.TThreadPoolServer;
 import org.apache.thrift.transport.TServerSocket;
 
-/** Hive's metastore. The arguments are a folder, its port, and a port for the test's commands. */
+/** Hive's metastore. Arguments: a directory, the metastore port and the command port. */
 public class Metastore {
     static final Configuration conf = MetastoreConf.newMetastoreConf();
     static IHMSHandler handler;
@@ -37,7 +37,7 @@ public class Metastore {
         Commands.serve(arguments[2], new File(arguments[0]), Metastore::answer);
     }
 
-    /** Does not let the first column of the table `strict` change, as a metastore that allows no change of a nested type. */
+    /** Rejects changes to the first column of `strict`, like a metastore that forbids changing nested types. */
     static Object handle(Object proxy, Method method, Object[] arguments) throws Throwable {
         if (method.getName().startsWith("alter_table") && arguments[1].equals("strict")) {
             var before = handler.get_table("default", "strict").getSd().getCols().get(0);
@@ -68,7 +68,7 @@ public class Metastore {
         return String.join("; ", storage.getCols().stream().map(c -> c.getName() + " " + c.getType()).toList());
     }
 
-    /** Leaves only the first column, as a task does that has read the table before the others were added. */
+    /** Keeps only the first column, like a task with a stale view of the table. */
     static String overwrite(Table table) throws Exception {
         table.getSd().setCols(new ArrayList<>(table.getSd().getCols().subList(0, 1)));
         handler.alter_table_with_cascade("default", table.getTableName(), table, true);
@@ -83,7 +83,7 @@ public class Metastore {
         return "";
     }
 
-    /** Sets what the connector knows nothing of. */
+    /** Sets attributes that the connector does not manage. */
     static String decorate(Table table) throws Exception {
         table.setOwner("analyst");
         table.setRetention(77);

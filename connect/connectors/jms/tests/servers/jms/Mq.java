@@ -91,7 +91,7 @@ public class Mq {
       }
       case "take" -> {
         var consumer = context.createConsumer(to);
-        // Only what is there already, so that the answer comes soon while more arrives.
+        // Read only queued messages, so that the response is prompt while more arrive.
         long end = System.currentTimeMillis() + 20_000;
         for (long left = server.locateQueue(words[1]).getMessageCount(); left > 0 && System.currentTimeMillis() < end; left--) {
           Message message = consumer.receive(5000);
