@@ -68,25 +68,10 @@ pub fn decode(mut content: Vec<u8>) -> Result<String, PropertiesError> {
 fn logical_lines(text: &str) -> Vec<(usize, String)> {
     let mut lines = Vec::new();
     let mut open: Option<(usize, String)> = None;
-    let text = text.replace("\r\n", "\n");
-    let mut physical = (1..).zip(text.split(['\n', '\r']).map(split_indent)).peekable();
-    let mut key_indent = 0;
-    while let Some((number, (indent, mut line))) = physical.next() {
-        if open.is_none() && is_blank_or_comment(line) {
+    for (number, line) in (1..).zip(text.replace("\r\n", "\n").split(['\n', '\r'])) {
+        let line = line.trim_start_matches(BLANKS);
+        if open.is_none() && (line.is_empty() || line.starts_with(['#', '!'])) {
             continue;
-        }
-        if open.is_none() {
-            key_indent = indent;
-        }
-        // Java reads a backslash before trailing spaces as an escape, which silently truncates the
-        // value. A next line that is indented further than the key shows that it is a continuation.
-        let trimmed = line.trim_end_matches(BLANKS);
-        if is_continued(trimmed)
-            && let Some((_, (indent, next))) = physical.peek()
-            && *indent > key_indent
-            && !is_blank_or_comment(next)
-        {
-            line = trimmed;
         }
         let (first, mut whole) = open.take().unwrap_or((number, String::new()));
         if is_continued(line) {
@@ -99,15 +84,6 @@ fn logical_lines(text: &str) -> Vec<(usize, String)> {
     }
     lines.extend(open);
     lines
-}
-
-fn split_indent(line: &str) -> (usize, &str) {
-    let rest = line.trim_start_matches(BLANKS);
-    (line.len() - rest.len(), rest)
-}
-
-fn is_blank_or_comment(line: &str) -> bool {
-    line.is_empty() || line.starts_with(['#', '!'])
 }
 
 fn is_continued(line: &str) -> bool {

@@ -61,9 +61,8 @@ fn strips_the_bom_from_a_latin_1_file() {
 }
 
 #[test]
-fn trailing_spaces_do_not_break_an_indented_continuation() {
-    assert_eq!(parsed("a=1,\\ \r\n  2,\\\t \r\n  3\r\nb=4"), pairs([("a", "1,2,3"), ("b", "4")]));
-    for escaped in ["a=\\ \nb=4", "  a=\\ \n  b=4", "a=\\ \n  # comment\nb=4"] {
+fn an_escaped_trailing_space_does_not_continue_the_line() {
+    for escaped in ["a=\\ \nb=4", "a=\\ \n  b=4", "a=\\ \n  # comment\nb=4"] {
         assert_eq!(parsed(escaped), pairs([("a", " "), ("b", "4")]), "{escaped:?}");
     }
 }
