@@ -1,6 +1,6 @@
 //! `vltava up`: runs the whole platform in one process, reconciled from manifests.
 //!
-//! Each pass mirrors the operator. [`files`] and [`load`] read the manifests and [`resolve`]
+//! Each pass mirrors the operator. [`files`] and [`load`] read the manifests and [`desired`]
 //! cross-checks them. [`plan`] compares them with the state from [`observe`], using the pure
 //! per-kind functions in [`reconcile`]. [`apply`] executes the plan, and [`display`] shows each
 //! [`status`]. [`engine`] runs the loop. [`platform`] owns the running components, including
@@ -21,7 +21,6 @@ mod actual;
 mod apply;
 pub(crate) mod apps;
 mod brokers;
-mod changes;
 mod connect_worker;
 mod desired;
 mod display;
@@ -49,7 +48,6 @@ mod registry;
 mod registry_credentials;
 mod registry_url;
 mod removal;
-mod resolve;
 mod rest;
 mod rules;
 mod settings;

@@ -1,7 +1,6 @@
 //! Config providers, which resolve `${provider:path:key}` references.
 //!
-//! * `reference`: finds references in a text; `resolve`: replaces them; `unresolve`: puts them
-//!   back.
+//! * `reference`: finds references in a text; `resolve`: replaces and restores them.
 //! * `env`, `files`: built-in providers.
 //! * `hidden`: redacts resolved values in messages.
 //!
@@ -15,7 +14,6 @@ mod reference;
 mod resolve;
 #[cfg(test)]
 mod tests;
-mod unresolve;
 
 use std::sync::Arc;
 

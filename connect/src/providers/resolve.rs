@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::hidden::Hidden;
-use super::reference::{Reference, references};
+use super::reference::{Reference, has_reference, references};
 use crate::api::{ConfigProvider, ConnectError};
 use crate::config::{Config, ConfigProblem, with_prefix};
 use crate::plugins::Plugins;
@@ -162,5 +162,32 @@ fn make(
     match def.parse(&config).1.into_iter().next() {
         Some(problem) => Err(problem.message),
         None => plugin.make(&config).map_err(|error| error.to_string()),
+    }
+}
+
+impl Resolved {
+    /// Replaces resolved values in `task` with the references from the connector's `written`
+    /// config. Fails if part of a secret would remain.
+    pub(crate) fn unresolve(&self, written: &Config, task: Config) -> Result<Config, ConnectError> {
+        let plain = written.values().filter(|text| !has_reference(text));
+        let plain: std::collections::HashSet<&str> =
+            plain.flat_map(|text| text.split(',').chain([text.as_str()])).map(str::trim).collect();
+        let as_written = |(key, value): (String, String)| {
+            if let Some(same) = written.get(&key).filter(|_| self.config.get(&key) == Some(&value))
+            {
+                return Ok((key, same.clone()));
+            }
+            // A literal from the user matches a secret only by coincidence.
+            if value.split(',').all(|item| plain.contains(item.trim())) {
+                return Ok((key, value));
+            }
+            match self.hidden.in_config(&value) {
+                Some(value) => Ok((key, value)),
+                None => Err(ConnectError::fatal(format!(
+                    "the key {key} of a task would store a part of a config provider's value; write a reference for each item of the list"
+                ))),
+            }
+        };
+        task.into_iter().map(as_written).collect()
     }
 }

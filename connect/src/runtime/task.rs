@@ -1,8 +1,6 @@
 //! Starts and supervises a task, and reports its outcome.
 
 mod setup;
-mod sink;
-mod source;
 mod stored;
 
 use std::panic::AssertUnwindSafe;

@@ -1,16 +1,18 @@
 //! Builds a [`Topology`] node by node: the layer below both the DSL and the declared app.
 
-use super::DEFAULT_MAX_RECORD_BYTES;
-use super::split::split;
-use super::{
-    ChoosePartitions, Node, NodeDetails, NodeId, NodeKind, OwnPartitioner, Partitioner, Sink,
-    Source, StoreDefinition, StoreSpec, Supplier, TimestampExtractor, Topic, Topology, Windowing,
-};
-use crate::processor::TableView;
-use crate::{Format, Serde, Type};
-use protocol::Str;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
+
+use protocol::Str;
+
+use super::split::split;
+use super::{
+    ChoosePartitions, DEFAULT_MAX_RECORD_BYTES, Node, NodeDetails, NodeId, NodeKind,
+    OwnPartitioner, Partitioner, Sink, Source, StoreDefinition, StoreKind, StoreSpec, Supplier,
+    TimestampExtractor, Topic, Topology, Windowing,
+};
+use crate::processor::{self, TableView, ValueFn};
+use crate::{Format, Serde, Type};
 
 /// Maximum nodes per topology, since records traverse it recursively.
 const MAX_NODES: usize = 500;
@@ -355,5 +357,29 @@ impl GraphBuilder {
             settings: super::settings::Settings::default(),
             engine: None,
         })
+    }
+
+    /// Materializes the output of `parent` as a table in `store`. The node has the store's name.
+    pub(crate) fn keep_table_in(&mut self, store: StoreDefinition, parent: NodeId) -> NodeId {
+        let supplier = match store.kind {
+            StoreKind::Versioned { .. } => processor::versioned_table_store(),
+            _ => processor::table_store(),
+        };
+        let (name, types) = (store.name.clone(), self.types_of(parent));
+        self.add_store(store);
+        let node = self.processor(&name, parent, supplier, &[&name], types);
+        self.set_stored_view(node, &name);
+        node
+    }
+
+    /// Defines the view of `node` as `f` applied to each row of `parent`.
+    pub(crate) fn derive_view(&mut self, node: NodeId, parent: NodeId, f: ValueFn) {
+        if let Some(view) = self.view_of(parent) {
+            self.set_view(node, view.mapped(f));
+        }
+    }
+
+    pub(crate) fn is_versioned(&self, table: NodeId) -> bool {
+        self.view_of(table).is_some_and(|view| view.history_ms().is_some())
     }
 }

@@ -22,7 +22,6 @@ mod schemas;
 mod settings;
 mod split;
 mod store;
-mod tables;
 
 pub(crate) use ancestors::{Windowing, partition_without_key};
 pub use builder::{GraphBuilder, TopologyError, check_name};

@@ -2,7 +2,6 @@
 
 mod addresses;
 mod coordinator;
-mod epochs;
 mod metadata;
 mod offsets;
 mod own_task;
@@ -14,14 +13,22 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::RwLock;
+use pool::Pool;
 use protocol::Request;
+use protocol::messages::OffsetForLeaderEpochRequest;
+use protocol::messages::offset_for_leader_epoch_request::{
+    OffsetForLeaderPartition, OffsetForLeaderTopic,
+};
 
-use crate::{Admin, CallError, ClientConfig, ClientError, ClientSecurity, Connection};
+use crate::{
+    Admin, ApiError, CallError, ClientConfig, ClientError, ClientSecurity, Connection,
+    TopicPartition,
+};
+
 pub(crate) use coordinator::Coordinated;
 pub(crate) use metadata::{Leadership, Snapshot, TopicResults};
 pub use metadata::{Node, PartitionMetadata, TopicMetadata};
 pub(crate) use pool::Lane;
-use pool::Pool;
 pub(crate) use retry::Retry;
 
 /// A client of one cluster. Clones share connections and metadata.
@@ -160,5 +167,55 @@ impl Client {
     ) -> Result<R::Response, ClientError> {
         let connection = self.connection(node, lane).await?;
         Ok(connection.call_up_to(request, max_version, timeout).await?)
+    }
+
+    /// Like [`Client::end_of_epoch`], but finds the current leader and retries.
+    pub(crate) async fn end_of_epoch_now(
+        &self,
+        partition: &TopicPartition,
+        epoch: i32,
+    ) -> Result<i64, ClientError> {
+        let mut retry = Retry::new(self);
+        loop {
+            let end = match self.leader(partition).await {
+                Ok(leader) => {
+                    let leader = (leader, self.snapshot().leader_epoch(partition));
+                    self.end_of_epoch(partition, leader, epoch).await
+                }
+                Err(error) => Err(error),
+            };
+            match end {
+                Ok(end) => return Ok(end),
+                Err(error) => retry.again(error).await?,
+            }
+            self.refresh_topics(std::slice::from_ref(&partition.topic)).await;
+        }
+    }
+
+    /// Asks the leader at `leader_epoch` for the end offset of `epoch` or the latest earlier epoch.
+    /// Returns -1 if there is none. Does not retry.
+    pub(crate) async fn end_of_epoch(
+        &self,
+        partition: &TopicPartition,
+        (leader, leader_epoch): (i32, i32),
+        epoch: i32,
+    ) -> Result<i64, ClientError> {
+        let asked = OffsetForLeaderPartition {
+            partition: partition.partition,
+            current_leader_epoch: leader_epoch,
+            leader_epoch: epoch,
+        };
+        let request = OffsetForLeaderEpochRequest {
+            replica_id: -1,
+            topics: vec![OffsetForLeaderTopic {
+                topic: partition.topic.clone(),
+                partitions: vec![asked],
+            }],
+        };
+        let response = self.call_node(leader, Lane::SHARED, &request, i16::MAX).await?;
+        let mut found = response.topics.into_iter().flat_map(|topic| topic.partitions);
+        let found = found.next().ok_or(ClientError::Incomplete("the partition"))?;
+        ApiError::check(found.error_code)?;
+        Ok(found.end_offset)
     }
 }

@@ -1,21 +1,30 @@
 //! Batches changes into records with offsets, skipping those already delivered.
 
 mod changes;
-mod heartbeats;
-mod stored;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use connect_api::{ConnectRecord, OffsetMap, SourceRecord};
+use connect_api::{
+    ConnectRecord, DataError, OffsetMap, Schema, SchemaBuilder, SourceRecord, Value,
+};
 use tokio::sync::mpsc;
 
-pub(crate) use self::changes::Change;
+use crate::envelope::{now_us, structure};
+use crate::error::Failure;
 use crate::position::{Place, Position};
 use crate::selection::TableName;
-use crate::settings::SnapshotMode;
+use crate::settings::{Settings, SnapshotMode, TABLE};
 use crate::task::Shared;
+
+pub(crate) use self::changes::Change;
+
+const LOOK_INTERVAL: Duration = Duration::from_millis(20);
+const MAX_TABLES: usize = 100_000;
+
+/// Maximum time that the stored offset may lag the position when heartbeats are off.
+const MAX_SILENCE: Duration = Duration::from_secs(10);
 
 const MAX_BATCH_BYTES: usize = 4 << 20;
 
@@ -169,4 +178,89 @@ impl Output {
         room.send(std::mem::replace(&mut self.batch, next));
         self.bytes = 0;
     }
+
+    /// Unless the configuration asks for heartbeats, the record is empty, and the worker only
+    /// stores its offset.
+    pub(crate) fn heartbeat(&mut self) -> Result<(), Failure> {
+        self.last_heartbeat = Instant::now();
+        let settings = &self.shared.settings;
+        let record = settings.heartbeat.map(|_| record(settings)).transpose()?;
+        self.push(record.unwrap_or_default());
+        Ok(())
+    }
+
+    pub(crate) fn heartbeat_if_due(&mut self, now: Instant) -> Result<(), Failure> {
+        let is_due = match self.shared.settings.heartbeat {
+            Some(interval) => now >= self.last_heartbeat + interval,
+            None => self.ahead_since.is_some_and(|since| now >= since + MAX_SILENCE),
+        };
+        if is_due && !self.is_full() { self.heartbeat() } else { Ok(()) }
+    }
+
+    /// Returns the interval for checking whether a heartbeat is due.
+    pub(crate) fn ticks(&self) -> tokio::time::Interval {
+        let second = Duration::from_secs(1);
+        let mut ticks = tokio::time::interval(
+            self.shared.settings.heartbeat.map_or(second, |time| second.min(time)),
+        );
+        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        ticks
+    }
+
+    /// Waits until the log position and snapshot tables are committed to Kafka.
+    pub(crate) async fn store_position(&mut self) -> Result<(), Failure> {
+        if !self.is_position_stored() {
+            self.heartbeat()?;
+            self.hand_over().await;
+        }
+        while !self.is_position_stored() {
+            tokio::time::sleep(LOOK_INTERVAL).await;
+        }
+        Ok(())
+    }
+
+    fn is_position_stored(&self) -> bool {
+        let both = self.shared.stored().ok().flatten().zip(self.position());
+        both.is_some_and(|(stored, own)| stored.place == own.place && stored.tables == own.tables)
+    }
+
+    fn table_partition(&self, table: &TableName) -> OffsetMap {
+        let mut partition = OffsetMap::clone(&self.partition);
+        partition.insert(TABLE.to_owned(), table.to_string().into());
+        partition
+    }
+
+    pub(crate) fn table_offset(&self, table: &TableName) -> Option<OffsetMap> {
+        let written = self.table_offsets.get(table).cloned();
+        written.or_else(|| self.shared.stored_offset(&self.table_partition(table)))
+    }
+
+    pub(crate) fn set_table_offset(&mut self, table: &TableName, offset: OffsetMap) {
+        if self.table_offsets.len() >= MAX_TABLES {
+            self.table_offsets.clear();
+        }
+        self.table_offsets.insert(table.clone(), offset.clone());
+        self.batch.push(SourceRecord {
+            record: ConnectRecord::default(),
+            source_partition: Arc::new(self.table_partition(table)),
+            source_offset: offset,
+        });
+    }
+}
+
+fn record(settings: &Settings) -> Result<ConnectRecord, DataError> {
+    let one = |name: &str, field: &str, schema, value| {
+        let name = format!("io.debezium.connector.common.{name}");
+        structure(
+            &SchemaBuilder::structure().name(name).version(1).field(field, schema).build(),
+            vec![value],
+        )
+    };
+    Ok(ConnectRecord {
+        topic: (&settings.heartbeat_topic).into(),
+        kafka_partition: Some(0),
+        key: one("ServerNameKey", "serverName", Schema::string(), Value::string(&settings.prefix))?,
+        value: one("Heartbeat", "ts_ms", Schema::int64(), Value::Int64(now_us() / 1000))?,
+        ..ConnectRecord::default()
+    })
 }

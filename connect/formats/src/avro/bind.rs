@@ -1,15 +1,17 @@
 //! Builds a write plan from a Connect schema and a target Avro schema.
 
+use std::collections::HashMap;
+
 use connect_api::{Schema, Type};
 
 use super::binary::put_size;
-use super::encode::{Step, Writing};
+use super::encode::{Source, Step, Writing};
 use super::matching::{label, matching};
-use super::types::{Id, Kind, Types};
-use super::{Avro, names};
+use super::types::{Field, Id, Kind, Types};
+use super::{Avro, defaults, names};
 use crate::format::{Encoder, Fit, FormatError};
 use crate::limits::Visited;
-use crate::model;
+use crate::{identifier, model};
 
 pub(super) fn bind(
     avro: &Avro,
@@ -135,5 +137,38 @@ impl Binder<'_> {
                 return Err(FormatError::schema("Avro does not allow a union in a union"));
             }
         })
+    }
+
+    /// Matches fields by name or alias, as Avro's readers do.
+    pub(super) fn record(
+        &mut self,
+        schema: &Schema,
+        fields: &[Field],
+        depth: usize,
+    ) -> Bound<Step> {
+        let name =
+            |own: &str| if self.avro.scrub_names { identifier::scrub(own) } else { own.to_owned() };
+        let ours: HashMap<_, _> = schema.fields().iter().map(|f| name(&f.name)).zip(0..).collect();
+        let sources = fields.iter().map(|field| {
+            let aliases = field.attributes.get("aliases").and_then(|aliases| aliases.as_array());
+            let aliases = aliases.into_iter().flatten().filter_map(|alias| alias.as_str());
+            let index = [&*field.name].into_iter().chain(aliases).find_map(|name| ours.get(name));
+            let source = match (index.copied(), field.attributes.get("default")) {
+                (Some(index), _) => {
+                    let own: &connect_api::Field = &schema.fields()[index];
+                    self.any(&own.schema, field.type_, true, depth).map(|w| Source::Field(index, w))
+                }
+                (None, Some(json)) => {
+                    let bytes =
+                        defaults::to_bytes(self.types, field.type_, json, &mut self.visited);
+                    bytes.map(Source::Default)
+                }
+                (None, None) => {
+                    Err(FormatError::schema("the record lacks it, and it has no default"))
+                }
+            };
+            source.map_err(|error| error.in_field(&field.name))
+        });
+        Ok(Step::Record(sources.collect::<Result<_, _>>()?))
     }
 }

@@ -3,8 +3,8 @@
 //! | from | to | file |
 //! |---|---|---|
 //! | text | Avro's types | `parse`, `types` |
-//! | Connect's schema | text | `describe`, `definitions`, `attributes`, `named`, `names`, `defaults` |
-//! | Connect's schema and Avro's types | a plan for writing | `bind`, `fields`, `matching`, `encode` |
+//! | Connect's schema | text | `describe`, `attributes`, `named`, `names`, `defaults` |
+//! | Connect's schema and Avro's types | a plan for writing | `bind`, `matching`, `encode` |
 //! | Avro's types | Connect's schema and a plan for reading | `interpret`, `annotate`, `decode` |
 //! | the JSON encoding | the binary one, and back | `from_json`, `to_json` |
 //!
@@ -19,10 +19,8 @@ mod binary;
 mod bind;
 mod decode;
 mod defaults;
-mod definitions;
 mod describe;
 mod encode;
-mod fields;
 mod from_json;
 mod interpret;
 mod matching;

@@ -5,7 +5,7 @@
 //! | text | descriptors | `compile` |
 //! | Connect's schema | text | `describe`, `print` |
 //! | Connect's schema and a descriptor | a plan for writing | `bind`, `encode` |
-//! | a descriptor | Connect's schema and a plan for reading | `interpret`, `fields`, `leaves`, `decode` |
+//! | a descriptor | Connect's schema and a plan for reading | `interpret`, `leaves`, `decode` |
 //! | JSON | a payload, and back | `json_mapping` |
 //!
 //! A schema may define several messages, so each payload starts with message indexes (`messages`).
@@ -17,7 +17,6 @@ mod compile;
 mod decode;
 mod describe;
 mod encode;
-mod fields;
 mod interpret;
 mod json_mapping;
 mod leaves;

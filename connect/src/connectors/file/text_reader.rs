@@ -5,28 +5,29 @@
 //! [`super::identity`] for replacement detection and [`super::text`] for decoding.
 //!
 //! * `file`: tracks the open file.
-//! * `buffer`: reads its bytes.
-//! * `lines`: takes lines from them.
 //! * `outcome`: read results.
 
-mod buffer;
 mod file;
-mod lines;
 mod outcome;
 
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use encoding_rs::{Encoding, UTF_8};
+use file::Opened;
+use protocol::Str;
 
 use super::changes::Stamp;
 use super::identity::Identity;
-use super::text::TextFormat;
-use file::Opened;
+use super::look::{lines_before, read_at};
+use super::text::{DECISIVE_BYTES, TextFormat};
 
 pub use outcome::{Line, ReadError, Seen};
+
+/// Maximum bytes scanned to find a line number for a warning. Later lines are reported by position.
+const MOST_COUNTED_BYTES: u64 = 1 << 30;
 
 /// Maximum line length. A longer line would not fit in a record, and fails the task.
 pub const MAX_LINE_BYTES: usize = 16 << 20;
@@ -159,6 +160,142 @@ impl TextReader {
 
     fn io(&self, source: io::Error) -> ReadError {
         ReadError::Io { path: self.path.clone(), source }
+    }
+
+    /// Reads more into the buffer. Returns `false` at EOF.
+    fn fill(&mut self) -> Result<bool, ReadError> {
+        if self.buffer.len() > MAX_LINE_BYTES {
+            let line = self.line_number()?;
+            return Err(ReadError::LineTooLong { path: self.path.clone(), line });
+        }
+        let Some(file) = &self.file else { return Ok(false) };
+        let old = self.buffer.len();
+        self.buffer.resize(old + CHUNK_BYTES, 0);
+        let read = read_at(file, &mut self.buffer[old..], self.position + old as u64);
+        self.buffer.truncate(old + read.as_ref().copied().unwrap_or(0));
+        let read = read.map_err(|e| self.io(e))?;
+        if old == 0 && read > 0 {
+            // Check after reading, since the file may have been empty until now.
+            let mut first = [0; DECISIVE_BYTES];
+            let length = read_at(file, &mut first, 0).map_err(|e| self.io(e))?;
+            self.format = TextFormat::of(&first[..length], self.encoding.unwrap_or(UTF_8));
+            self.align();
+        }
+        Ok(read > 0)
+    }
+
+    /// Advances to a character boundary. Older versions stored positions inside a UTF-16 line feed.
+    fn align(&mut self) {
+        if !self.position.is_multiple_of(self.format.unit() as u64) {
+            let half = self.buffer.split_to(1);
+            self.identity.remember(self.position, &half);
+            self.position += 1;
+        }
+    }
+
+    fn forget_buffer(&mut self) {
+        self.buffer.clear();
+        self.searched = 0;
+    }
+
+    /// The next complete line in the buffer.
+    fn take_line(&mut self) -> Result<Option<Line>, ReadError> {
+        loop {
+            match self.format.line_end(&self.buffer, self.searched) {
+                Err(searched) => {
+                    self.searched = searched;
+                    return Ok(None);
+                }
+                Ok(end) => {
+                    if let Some(line) = self.take(end.text, end.next)? {
+                        return Ok(Some(line));
+                    }
+                }
+            }
+        }
+    }
+
+    /// Returns the unterminated last line of a finished file.
+    ///
+    /// # Errors
+    /// As [`TextReader::read`].
+    pub fn take_rest(&mut self) -> Result<Option<Line>, ReadError> {
+        while self.fill()? {}
+        if self.buffer.len() == self.mark() || self.format.line_end(&self.buffer, 0).is_ok() {
+            return Ok(None);
+        }
+        let last = self.buffer.len().saturating_sub(self.format.unit());
+        let ends = self.format.ending_at(&self.buffer, last).is_some();
+        self.take(if ends { last } else { self.buffer.len() }, self.buffer.len())
+    }
+
+    /// Consumes bytes up to `next` as a line whose text ends at `text`. Returns `None` if they only
+    /// terminate an already delivered line.
+    fn take(&mut self, text: usize, next: usize) -> Result<Option<Line>, ReadError> {
+        let is_ending = text == 0 && self.ends_last_line(next);
+        let mark = self.mark().min(text);
+        let bytes = self.buffer.split_to(next).freeze();
+        self.searched = 0;
+        let decoded = self.decode(bytes.slice(mark..text))?;
+        self.identity.remember(self.position, &bytes);
+        self.position += bytes.len() as u64;
+        let line = Line { text: decoded, end: self.position, checksum: self.checksum() };
+        Ok((!is_ending).then_some(line))
+    }
+
+    /// The text of the line that begins at the position.
+    fn decode(&mut self, bytes: Bytes) -> Result<Str, ReadError> {
+        if let Some(text) = self.format.decode(bytes.clone()) {
+            return Ok(text);
+        }
+        let encoding = self.format.name();
+        if self.encoding.is_some() {
+            let line = self.line_number()?;
+            return Err(ReadError::OtherEncoding { path: self.path.clone(), line, encoding });
+        }
+        if self.garbled.is_none() {
+            let garbled = format!("{} is not {encoding} text", self.place()?);
+            tracing::warn!(
+                file = %self.path.display(),
+                "{garbled}; U+FFFD takes the place of wrong bytes, also in later lines"
+            );
+            self.garbled = Some(garbled);
+        }
+        Ok(self.format.decode_with_replacement(&bytes))
+    }
+
+    /// Whether an ending of this length at the position belongs to the line before it.
+    fn ends_last_line(&self, length: usize) -> bool {
+        let before = self.identity.before();
+        let Some(last) = before.len().checked_sub(self.format.unit()) else { return false };
+        match self.format.ending_at(before, last) {
+            None => true,
+            Some(b'\r') => {
+                length == self.format.unit()
+                    && self.format.ending_at(&self.buffer, 0) == Some(b'\n')
+            }
+            Some(_) => false,
+        }
+    }
+
+    /// Returns the length of any byte order mark before the next line.
+    fn mark(&self) -> usize {
+        if self.position == 0 { self.format.mark().min(self.buffer.len()) } else { 0 }
+    }
+
+    /// Describes the current line's location.
+    fn place(&self) -> Result<String, ReadError> {
+        if self.position > MOST_COUNTED_BYTES {
+            return Ok(format!("the line at byte {}", self.position));
+        }
+        Ok(format!("line {}", self.line_number()?))
+    }
+
+    /// The number of the line that begins at the position.
+    fn line_number(&self) -> Result<u64, ReadError> {
+        let Some(file) = &self.file else { return Ok(1) };
+        let before = lines_before(file, self.format, self.position).map_err(|e| self.io(e))?;
+        Ok(before + 1)
     }
 }
 

@@ -1,7 +1,6 @@
 //! The REST API.
 
 mod access;
-mod body;
 mod forward;
 mod health;
 mod input;

@@ -1,6 +1,5 @@
 //! Classifies binlog statements by their leading keywords.
 
-mod create;
 mod words;
 
 use self::words::Words;

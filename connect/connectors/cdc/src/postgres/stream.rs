@@ -1,20 +1,24 @@
 //! Streams from the slot and confirms committed offsets to the server.
 
-mod status;
 mod transactions;
 
 use std::time::Duration;
 
+use bytes::BufMut;
 use postgres_protocol::escape::escape_identifier;
+use postgres_protocol::message::frontend::CopyData;
 use tokio::time::{Instant, sleep_until};
 
 use self::transactions::Transactions;
 use super::filtered::Published;
 use super::wire::Connection;
-use super::{Options, pgoutput, slot};
+use super::{EPOCH_US, Options, pgoutput, slot};
 use crate::cursor::Cursor;
+use crate::envelope::now_us;
 use crate::error::{ANSWER_TIMEOUT, Failure, WORK_TIMEOUT, no_answer};
 use crate::output::Output;
+use crate::position::Place;
+use crate::postgres;
 use crate::settings::Settings;
 
 /// Idle time after which the server is pinged.
@@ -132,5 +136,26 @@ impl Stream<'_> {
         }
         output.count_bytes(length);
         Ok(())
+    }
+
+    /// Confirms the committed LSN. Also serves as a keepalive for a paused or slow task.
+    async fn confirm(&mut self, output: &Output, asks_for_answer: bool) -> Result<(), Failure> {
+        if let Some(Place::Lsn(lsn)) = output.shared().committed().map(|position| position.place)
+            && lsn <= postgres::lsn(output)
+        {
+            self.confirmed = self.confirmed.max(lsn);
+        }
+        self.send_status(self.confirmed, asks_for_answer).await
+    }
+
+    async fn send_status(&mut self, confirmed: u64, asks_for_answer: bool) -> Result<(), Failure> {
+        let mut status = vec![b'r'];
+        for number in
+            [self.received.max(confirmed), confirmed, confirmed, (now_us() - EPOCH_US) as u64]
+        {
+            status.put_u64(number);
+        }
+        status.push(asks_for_answer.into());
+        self.replication.send(|out| CopyData::new(&status[..]).map(|data| data.write(out))).await
     }
 }

@@ -1,12 +1,10 @@
 //! Writes a record's value as one line of JSON, in the form that the original connectors give it.
 
-mod maps;
 mod members;
 
 use connect_api::{ConnectRecord, Schema, Type, Value, base64, logical, number_text};
-use serde::Serialize;
-
 use members::{Member, entries, fields};
+use serde::Serialize;
 
 use crate::settings::{TIMESTAMP, Timestamp};
 
@@ -126,5 +124,30 @@ impl Document<'_> {
             Value::Struct(inner) => self.object(fields(inner))?,
         }
         Ok(())
+    }
+
+    fn is_object(&self, pairs: &[(Value, Value)], schema: Option<&Schema>) -> bool {
+        let allows = |keys: &Schema| {
+            keys.type_() == Type::String && (self.compact_maps || !self.uses_schema)
+        };
+        schema.and_then(Schema::key_schema).is_none_or(allows)
+            && pairs.iter().all(|(key, _)| matches!(key, Value::String(_)))
+    }
+
+    fn map(&mut self, pairs: &[(Value, Value)], schema: Option<&Schema>) -> Result<(), String> {
+        if self.is_object(pairs, schema) {
+            return self.object(entries(pairs, schema));
+        }
+        let (keys, values) =
+            (schema.and_then(Schema::key_schema), schema.and_then(Schema::value_schema));
+        self.sequence(*b"[]", pairs, |this, (key, value)| {
+            let pair = [("key", key, keys), ("value", value, values)];
+            match this.uses_schema && schema.is_some() {
+                true => this.object(pair),
+                false => {
+                    this.sequence(*b"[]", pair, |this, (_, part, schema)| this.value(part, schema))
+                }
+            }
+        })
     }
 }

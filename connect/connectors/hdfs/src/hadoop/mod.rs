@@ -1,22 +1,28 @@
 //! The calls to HDFS, each with a deadline.
-//!
-//! * `session`: the client and its thread. `names`: listing and renaming. `files`: reading and
-//!   writing.
 
-mod files;
-mod names;
 mod session;
 
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hdfs_native::{Client, HdfsError};
+use bytes::Bytes;
+use hdfs_native::client::{FileStatus, ListStatusIterator};
+use hdfs_native::file::FileWriter;
+use hdfs_native::{Client, HdfsError, WriteOptions};
 use parking_lot::Mutex;
+use session::Session;
 
 use crate::address::Address;
 use crate::error::Failure;
-use session::Session;
+use crate::protocol::{Answer, Request, Steps};
+
+const DIR_PERMISSION: u32 = 0o755;
+/// Names that are read within one deadline.
+const PAGE: usize = 1000;
+
+/// Timeout of a data transfer, whose size is roughly bounded by the task's memory budget.
+const DATA_DEADLINE: Duration = Duration::from_secs(120);
 
 /// Timeout of a NameNode call.
 const NAME_DEADLINE: Duration = Duration::from_secs(30);
@@ -76,6 +82,169 @@ impl Hdfs {
         };
         Ok(Arc::clone(current.insert(session)))
     }
+
+    /// Also creates parent directories.
+    pub(crate) async fn create(&self, path: &str, chunks: Vec<Bytes>) -> Result<(), Failure> {
+        self.call(("write", path), DATA_DEADLINE, |client, path| async move {
+            write(client.create(&path, WriteOptions::default()).await?, chunks).await
+        })
+        .await
+    }
+
+    pub(crate) async fn append(&self, path: &str, chunks: Vec<Bytes>) -> Result<(), Failure> {
+        self.call(("append to", path), DATA_DEADLINE, |client, path| async move {
+            write(client.append(&path).await?, chunks).await
+        })
+        .await
+    }
+
+    /// Recovers an abandoned file's lease. Returns whether the file is now closed or missing.
+    pub(crate) async fn close_by_force(&self, path: &str) -> Result<bool, Failure> {
+        self.call(("close", path), NAME_DEADLINE, |client, path| async move {
+            Ok(found(client.recover_lease(&path).await)?.unwrap_or(true))
+        })
+        .await
+    }
+
+    /// Reads up to `most` trailing bytes. A missing file is empty.
+    pub(crate) async fn read_end(&self, path: &str, most: usize) -> Result<Bytes, Failure> {
+        self.call(("read", path), DATA_DEADLINE, move |client, path| async move {
+            let Some(file) = found(client.read(&path).await)? else { return Ok(Bytes::new()) };
+            let length = file.file_length().min(most);
+            file.read_range(file.file_length() - length, length).await
+        })
+        .await
+    }
+
+    /// Sends all requests. Can be retried after a transient failure.
+    pub(crate) async fn run(&self, steps: &mut (impl Steps + Send)) -> Result<(), Failure> {
+        while let Some(request) = steps.request() {
+            steps.answer(self.send(request).await?)?;
+        }
+        Ok(())
+    }
+
+    async fn send(&self, request: Request) -> Result<Answer, Failure> {
+        let mut names = Vec::new();
+        match request {
+            Request::List(folder) => {
+                self.list(&folder, |name, _| names.push(name.to_owned())).await?;
+            }
+            Request::ListFiles(folder) => {
+                self.walk(&folder, |_| true, |path| names.push(path.to_owned())).await?;
+            }
+            Request::MakeFolder(path) => {
+                return self.make_dir(&path).await.map(|()| Answer::Done);
+            }
+            Request::Remove(path) => return self.remove(&path).await.map(|()| Answer::Done),
+            Request::Rename { from, to } => return self.rename(&from, to).await,
+            Request::Exists(path) => {
+                return Ok(self.length(&path).await?.map_or(Answer::Missing, |_| Answer::Done));
+            }
+        }
+        Ok(Answer::Names(names))
+    }
+
+    pub(crate) async fn make_dir(&self, path: &str) -> Result<(), Failure> {
+        self.call(("create", path), NAME_DEADLINE, |client, path| async move {
+            client.mkdirs(&path, DIR_PERMISSION, true).await
+        })
+        .await
+    }
+
+    pub(crate) async fn remove(&self, path: &str) -> Result<(), Failure> {
+        self.call(("remove", path), NAME_DEADLINE, |client, path| async move {
+            client.delete(&path, true).await.map(drop)
+        })
+        .await
+    }
+
+    pub(crate) async fn rename(&self, from: &str, to: String) -> Result<Answer, Failure> {
+        self.call(("rename", from), NAME_DEADLINE, |client, from| async move {
+            match found(client.rename(&from, &to, false).await) {
+                Err(HdfsError::AlreadyExists(_)) => Ok(Answer::Taken),
+                other => Ok(other?.map_or(Answer::Missing, |()| Answer::Done)),
+            }
+        })
+        .await
+    }
+
+    /// `None` if the path is not there.
+    pub(crate) async fn length(&self, path: &str) -> Result<Option<usize>, Failure> {
+        self.call(("look at", path), NAME_DEADLINE, |client, path| async move {
+            Ok(found(client.get_file_info(&path).await)?.map(|status| status.length))
+        })
+        .await
+    }
+
+    /// Visits the relative paths of the files that query engines read under a directory.
+    pub(crate) async fn visible_files(
+        &self,
+        root: &str,
+        visit: impl FnMut(&str) + Send,
+    ) -> Result<(), Failure> {
+        self.walk(root, |name| !name.starts_with(['.', '_']) || name.contains(['=', '+']), visit)
+            .await
+    }
+
+    async fn walk(
+        &self,
+        root: &str,
+        wants: fn(&str) -> bool,
+        mut visit: impl FnMut(&str) + Send,
+    ) -> Result<(), Failure> {
+        let mut folders = vec![String::new()];
+        while let Some(folder) = folders.pop() {
+            let sort = |name: &str, is_folder| match (wants(name), is_folder) {
+                (true, true) => folders.push(format!("{folder}{name}/")),
+                (true, false) => visit(&format!("{folder}{name}")),
+                (false, _) => {}
+            };
+            self.list(format!("{root}/{folder}").trim_end_matches('/'), sort).await?;
+        }
+        Ok(())
+    }
+
+    /// Visits each entry with an is-directory flag, one page at a time.
+    async fn list(
+        &self,
+        folder: &str,
+        mut visit: impl FnMut(&str, bool) + Send,
+    ) -> Result<(), Failure> {
+        let mut rest = None;
+        loop {
+            let reading = self.call(("list", folder), NAME_DEADLINE, |client, folder| {
+                read_page(rest.unwrap_or_else(|| client.list_status_iter(&folder, false)))
+            });
+            let (page, listing) = reading.await?;
+            for status in &page {
+                visit(status.path.rsplit('/').next().unwrap_or_default(), status.isdir);
+            }
+            if page.len() < PAGE {
+                return Ok(());
+            }
+            rest = Some(listing);
+        }
+    }
+}
+
+async fn read_page(
+    listing: ListStatusIterator,
+) -> Result<(Vec<FileStatus>, ListStatusIterator), HdfsError> {
+    let mut page = Vec::new();
+    while page.len() < PAGE
+        && let Some(status) = found(listing.next().await.transpose())?.flatten()
+    {
+        page.push(status);
+    }
+    Ok((page, listing))
+}
+
+async fn write(mut file: FileWriter, chunks: Vec<Bytes>) -> Result<(), HdfsError> {
+    for chunk in chunks {
+        file.write_bytes(chunk).await?;
+    }
+    file.close().await
 }
 
 /// Returns the cause without Java's stack trace, or fails if it is not retriable.

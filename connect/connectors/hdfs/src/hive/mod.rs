@@ -5,13 +5,12 @@
 //!
 //! * `update`: the steps for one table. `copies`: how tasks keep from overwriting each other's
 //!   columns.
-//! * `table`, `partition`, `evolution`, `columns`, `types`, `avro`, `field_names`: definitions.
+//! * `table`, `partition`, `columns`, `types`, `avro`, `field_names`: definitions.
 //! * `metastore`: the calls. `thrift`: their bytes.
 
 mod avro;
 mod columns;
 mod copies;
-mod evolution;
 mod field_names;
 mod metastore;
 mod partition;

@@ -14,7 +14,6 @@ mod configs;
 mod connection;
 mod copies;
 mod copying;
-mod creation;
 mod monitor;
 mod partition;
 mod position;

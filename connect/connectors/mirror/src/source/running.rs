@@ -1,12 +1,10 @@
 //! A running task. It recreates its consumer whenever the source changes.
 
-mod status;
-
 use std::time::Duration;
 
 use client::{Client, ConsumeError, Consumer, TopicPartition};
 use connect_api::config::Config;
-use connect_api::{ConnectError, SourceRecord, SourceTaskContext};
+use connect_api::{ConnectError, Gauge, SourceRecord, SourceTaskContext};
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -16,9 +14,12 @@ use super::connection::{Opened, Watch, open};
 use super::copying::Copying;
 use super::partition::Partition;
 use super::settings::Settings;
-use crate::error::Failure;
+use crate::error::{Failure, summary};
 use crate::offsets::SyncWriter;
 use crate::{POLL_WAIT, RETRY_WAIT};
+
+/// For how long an error of the consumer is shown. One that lasts comes again.
+const FAILURE_LASTS: Duration = Duration::from_secs(5);
 
 /// Between the end of a consumer and the next one.
 const REOPEN_WAIT: Duration = Duration::from_millis(500);
@@ -128,5 +129,41 @@ impl Running {
             },
         }
         Ok(Vec::new())
+    }
+
+    fn outage(&self) -> Option<String> {
+        match &self.state {
+            State::Opening(_) => self.failure.clone(),
+            State::Reading(_, watch) => {
+                let is_recent = self.failed.is_some_and(|at| at.elapsed() < FAILURE_LASTS);
+                watch.seen().outage.or_else(|| self.failure.clone().filter(|_| is_recent))
+            }
+        }
+    }
+
+    pub(super) fn gauges(&self) -> Vec<Gauge> {
+        // End offsets are unknown during an outage.
+        let consumer = match &self.state {
+            State::Reading(consumer, watch) if watch.seen().outage.is_none() => Some(consumer),
+            _ => None,
+        };
+        let partitions = self.copying.partitions.iter();
+        partitions
+            .flat_map(|it| it.gauges(consumer.and_then(|of| of.current_lag(&it.id))))
+            .collect()
+    }
+
+    pub(super) fn is_waiting(&self) -> bool {
+        matches!(self.state, State::Opening(_)) || self.outage().is_some()
+    }
+
+    pub(super) fn note(&self) -> Option<String> {
+        let Copying { syncs, partitions, .. } = &self.copying;
+        let own = [
+            self.outage(),
+            syncs.as_ref().and_then(SyncWriter::failure),
+            self.connectors_note.clone(),
+        ];
+        summary(own.into_iter().flatten().chain(partitions.iter().filter_map(Partition::note)))
     }
 }

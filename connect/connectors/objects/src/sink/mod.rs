@@ -12,7 +12,6 @@ mod files;
 mod headers;
 mod keys;
 mod live;
-mod opening;
 mod partition;
 mod pieces;
 mod protocol;

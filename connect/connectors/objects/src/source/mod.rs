@@ -22,7 +22,6 @@ mod partitions;
 mod position;
 mod reader;
 mod recent;
-mod records;
 mod rules;
 mod schedule;
 mod selection;

@@ -6,7 +6,6 @@ mod compile;
 mod limits;
 mod options;
 mod print;
-mod print_message;
 #[cfg(test)]
 mod tests;
 

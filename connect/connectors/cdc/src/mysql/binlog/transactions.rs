@@ -1,20 +1,23 @@
 //! Converts binlog events to changes and positions.
 
 mod open;
-mod rows;
-mod statements;
 
 use bytes::Bytes;
 use connect_api::Value;
+use connect_databases::time::SECOND_US;
 use mysql_async::binlog::events::{BinlogEventHeader, Event as RawEvent};
 
 use self::open::Open;
 use super::file;
 use super::tables::Tables;
 use crate::cursor::Cursor;
+use crate::envelope::{Operation, Origin};
 use crate::error::Failure;
 use crate::mysql::events::{self, Event};
-use crate::output::Output;
+use crate::mysql::field::Captured;
+use crate::mysql::statement::Statement;
+use crate::mysql::{ROW, cells, source_details};
+use crate::output::{Change, Output};
 use crate::position::Place;
 
 pub(super) struct Transactions<'a> {
@@ -153,5 +156,93 @@ impl<'a> Transactions<'a> {
             "the log has {what} before {}:{}, which is not supported; reset the connector's offsets to take a new snapshot",
             self.file, self.end
         ))
+    }
+}
+
+impl Transactions<'_> {
+    /// Handles a rows event. Uncaptured rows are not parsed, so each byte counts as one change.
+    async fn rows(
+        &self,
+        captured: &Captured,
+        operation: Operation,
+        mut rows: Cursor,
+        header: BinlogEventHeader,
+        output: &mut Output,
+    ) -> Result<(), Failure> {
+        let (mut details, mut index) = (self.details(header), 0);
+        while !rows.is_empty() {
+            let length = rows.0.len();
+            let mut row = || cells::row(captured, &mut rows);
+            let change = match operation {
+                Operation::Update => Change::Update { before: Some(row()?), after: row()? },
+                Operation::Delete => Change::Delete(row()?),
+                _ => Change::Insert(row()?),
+            };
+            (details[ROW], index) = (Value::Int32(index), index + 1);
+            output.change(&captured.table, change, &self.origin(header, &details))?;
+            output.pass_changes(length - rows.0.len() - 1);
+            output.hand_over_if_full().await;
+        }
+        Ok(())
+    }
+
+    fn details(&self, header: BinlogEventHeader) -> [Value; 7] {
+        source_details(
+            header.server_id(),
+            self.open.gtid.clone(),
+            (&self.file, self.start_of(header)),
+            self.open.thread.clone(),
+        )
+    }
+
+    fn origin<'b>(&self, header: BinlogEventHeader, details: &'b [Value]) -> Origin<'b> {
+        static NO_SEQUENCE: Value = Value::Null;
+        let time_us =
+            self.open.time_us.unwrap_or_else(|| i64::from(header.timestamp()) * SECOND_US);
+        Origin { time_us, snapshot: "false", sequence: &NO_SEQUENCE, details }
+    }
+
+    async fn statement(
+        &mut self,
+        statement: Statement,
+        header: BinlogEventHeader,
+        output: &mut Output,
+    ) -> Result<(), Failure> {
+        match statement {
+            Statement::Commit => self.move_to(self.end, output),
+            Statement::XaStart(id) => (self.open.is_xa, self.open.xa_id) = (true, Some(id)),
+            Statement::XaCommit(id) | Statement::XaRollback(id) => {
+                let Some(position) = output.position_with_xa_unknown() else { return Ok(()) };
+                if !position.end_xa(id) && matches!(statement, Statement::XaCommit(_)) {
+                    return Err(Failure::Gap(
+                        "the log has the commit of an XA transaction that was prepared before the connector's first start, when its user lacked XA_RECOVER_ADMIN".to_owned(),
+                    ));
+                }
+                // Skip past it: on a replay, the position would no longer list its transaction.
+                self.move_to(self.end, output);
+            }
+            Statement::Savepoint(name) => self.open.set_savepoint(name),
+            Statement::Rollback(to) if self.open.has_captured_rows_since(to.as_deref()) => {
+                return Err(self.refuse("a rollback of captured rows"));
+            }
+            Statement::Write(names) => {
+                for name in names {
+                    if self.tables.is_captured(&name)? {
+                        let what = format!("a change of {name} as a statement (binlog_format)");
+                        return Err(self.refuse(&what));
+                    }
+                }
+            }
+            Statement::Truncate(name) => match Box::pin(self.tables.truncated(name)).await? {
+                Some(captured) => output.change(
+                    &captured.table,
+                    Change::Truncate,
+                    &self.origin(header, &self.details(header)),
+                )?,
+                None => output.pass_changes(1),
+            },
+            _ => {}
+        }
+        Ok(())
     }
 }

@@ -1,16 +1,19 @@
 //! A write queue with one request in flight. No I/O, and time is a parameter.
 
-mod answers;
-
 use std::collections::VecDeque;
 use std::time::Instant;
 
 use connect_api::TopicPartition;
 
-use super::Limits;
+use super::answer::{Operation, Outcome};
 use super::batch::{Batch, Item, Request};
 use super::trouble::Trouble;
-use crate::rejected::Origin;
+use super::unwritten::Unwritten;
+use super::{Limits, retry};
+use crate::rejected::{Kind, Origin};
+
+/// After a 413, each successful request raises the size limit by 1/GROWTH.
+const GROWTH: usize = 64;
 
 /// Oldest first, the writes are in `sent`, `full` and `open`.
 #[derive(Debug)]
@@ -138,5 +141,64 @@ impl Lane {
     pub(super) fn unwritten(&self) -> impl Iterator<Item = &Origin> {
         let sealed = self.sent.iter().chain(&self.full).flat_map(|batch| &batch.items);
         sealed.chain(&self.open.items).filter_map(|item| item.origin.as_ref())
+    }
+
+    pub(super) fn answered(&mut self, outcome: Outcome, now: Instant, unwritten: &mut Unwritten) {
+        let Some(mut batch) = self.sent.take() else { return };
+        let records = batch.items.len();
+        match outcome {
+            Outcome::Items(answers) => {
+                let larger = self.request_bytes + self.request_bytes.div_ceil(GROWTH);
+                self.request_bytes = larger.min(self.limits.request_bytes);
+                let again = retry::sort_out(batch, answers, unwritten);
+                if again.as_ref().is_none_or(|(batch, _)| batch.items.len() < records) {
+                    self.trouble = None;
+                }
+                if let Some((batch, why)) = again {
+                    self.full.push_front(batch);
+                    self.failed(why, now);
+                }
+            }
+            Outcome::Failed(why) => self.try_next_server(batch, why, now),
+            Outcome::Invalid(why)
+                if batch.items.iter().all(|item| item.operation != Operation::Update) =>
+            {
+                self.try_next_server(batch, why, now);
+            }
+            Outcome::Overloaded(why) => {
+                self.put_back_halves(batch);
+                self.failed(why, now);
+            }
+            Outcome::TooLarge(why) | Outcome::Invalid(why) if records == 1 => {
+                if let Some(origin) = batch.items.pop().and_then(|item| item.origin) {
+                    unwritten.reject(origin, Kind::Malformed, why);
+                }
+            }
+            Outcome::TooLarge(_) => {
+                self.request_bytes = self.request_bytes.min(batch.body.len() / 2);
+                self.put_back_halves(batch);
+            }
+            Outcome::Invalid(_) => self.put_back_halves(batch),
+        }
+        self.end_trouble_if_empty();
+    }
+
+    fn try_next_server(&mut self, batch: Batch, why: String, now: Instant) {
+        self.put_back(batch.filter(Some));
+        self.server = self.server.wrapping_add(1);
+        self.failed(why, now);
+    }
+
+    fn put_back(&mut self, batch: Option<Batch>) {
+        batch.into_iter().for_each(|batch| self.full.push_front(batch));
+    }
+
+    fn put_back_halves(&mut self, mut batch: Batch) {
+        self.put_back(batch.split_off_half().filter(Some));
+        self.put_back(batch.filter(Some));
+    }
+
+    fn failed(&mut self, why: String, now: Instant) {
+        self.trouble = Some(Trouble::after(self.trouble.take(), why, now, self.limits.backoff));
     }
 }

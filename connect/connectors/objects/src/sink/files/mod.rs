@@ -1,7 +1,6 @@
 //! The files of one Kafka partition that are not claimed yet. It does no I/O.
 
 mod folder;
-mod memory;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -11,8 +10,14 @@ use connect_file_layout::Rotation;
 
 use self::folder::Folder;
 use super::entry::Entry;
-use super::file::Content;
+use super::file::{Content, OpenFile};
+use super::protocol::Claim;
 use super::settings::Settings;
+
+/// Less than this is not worth a request.
+const MIN_PIECE_BYTES: usize = 8 << 10;
+/// The ledger names them all.
+const MAX_PIECES: usize = 2000;
 
 #[derive(Debug)]
 pub(super) struct Files {
@@ -107,6 +112,46 @@ impl Files {
 
     pub(super) fn memory(&self) -> usize {
         self.memory
+    }
+
+    /// Prepares to free most of the memory: bytes go to the store as pieces, or the files end early
+    /// if that would not help.
+    pub(super) fn shrink(&mut self) -> Result<(), ConnectError> {
+        let files = || self.open.values().flat_map(|folder| &folder.0).flatten();
+        let spillable: usize =
+            files().map(OpenFile::spillable).filter(|bytes| *bytes >= MIN_PIECE_BYTES).sum();
+        let pieces: usize = files().map(|file| file.content.file.pieces.len()).sum();
+        if spillable < self.memory / 2 || pieces >= MAX_PIECES {
+            return self.close();
+        }
+        let files = self.open.values_mut().flat_map(|folder| &mut folder.0).flatten();
+        files.filter(|file| file.spillable() >= MIN_PIECE_BYTES).try_for_each(OpenFile::spill)
+    }
+
+    /// Returns the contents to stage, and whether each file is closed.
+    pub(super) fn unstaged(&mut self) -> impl Iterator<Item = (&mut Content, bool)> {
+        let spilling = self
+            .open
+            .values_mut()
+            .flat_map(|folder| &mut folder.0)
+            .flatten()
+            .filter(|file| file.is_spilling);
+        spilling
+            .map(|file| (&mut file.content, false))
+            .chain(self.closed.iter_mut().map(|content| (content, true)))
+    }
+
+    /// All of [`Files::unstaged`] is staged. Returns the closed files.
+    pub(super) fn staged(&mut self) -> Option<Claim> {
+        self.open
+            .values_mut()
+            .flat_map(|folder| &mut folder.0)
+            .flatten()
+            .for_each(|file| file.is_spilling = false);
+        self.memory = self.open.values().map(|folder| folder.memory()).sum();
+        let offsets = self.closed_offsets.take()?;
+        let files = std::mem::take(&mut self.closed).into_iter().map(|content| content.file);
+        Some(Claim { first: offsets.start, next: offsets.end, files: files.collect() })
     }
 }
 
