@@ -14,37 +14,53 @@ use crate::workspace;
 /// Paths that only the basic tier and the stages that always run can depend on.
 const CHECKED_ELSEWHERE: &[&str] = &[
     ".github/",
-    "ARCHITECTURE.md",
-    "CHANGELOG.md",
-    "CONTRIBUTING.md",
-    "README.md",
-    "SECURITY.md",
-    "docs/decisions/",
-    "docs/install.md",
-    "docs/performance.md",
-    "docs/troubleshooting.md",
+    "e2e/tests/laptop/",
     "testing/bench/",
     "testing/fuzz/",
     "testing/sim/",
     "xtask/src/dist/",
+    "xtask/tests/",
 ];
-const KUBERNETES: &[&str] = &["charts/", "e2e/cluster/", "e2e/tests/kubernetes/", "operator/"];
+const KUBERNETES: &[&str] = &["charts/", "e2e/cluster/", "operator/"];
+/// Path fragments that belong to a single stage. The first match applies.
+const OWNERS: &[(&str, Stage)] = &[
+    ("e2e/tests/clients/", Stage::Clients),
+    ("e2e/tests/connect/", Stage::Connect),
+    ("e2e/tests/crashes/", Stage::Faults),
+    ("e2e/tests/kubernetes/", Stage::Kubernetes),
+    ("e2e/tests/laptop/examples.rs", Stage::Clients),
+    ("testing/faults/", Stage::Faults),
+    ("xtask/rustdoc-json.sh", Stage::Api),
+    ("xtask/src/test/api.rs", Stage::Api),
+    ("xtask/src/test/lint.rs", Stage::Lint),
+    ("/tests/peers/", Stage::Connect),
+    ("/tests/servers/", Stage::Connectors),
+    ("/tests.rs", Stage::Unit),
+];
 
 /// Returns whether a change to `path` can alter the result of `stage`. Unlisted paths can.
 fn affects(path: &str, stage: Stage) -> bool {
+    if path.ends_with(".md") {
+        // Tests run the samples of the pages that they name in a string.
+        let readers = git(&["grep", "-lF", &format!("{path}\""), "--", "*.rs"]).unwrap_or_default();
+        return readers.lines().any(|reader| {
+            (reader.starts_with("e2e/") || reader.contains("/tests/")) && affects(reader, stage)
+        });
+    }
+    if let Some((_, owner)) = OWNERS.iter().find(|(fragment, _)| path.contains(fragment)) {
+        return *owner == stage;
+    }
+    if path.contains("/tests/") && !path.starts_with("e2e/") && !path.starts_with("xtask/") {
+        // A crate's `peers` and `servers` suites can share fixtures with its integration tests.
+        return !path.contains("/src/") && matches!(stage, Stage::Connect | Stage::Connectors);
+    }
     let under = |prefixes: &[&str]| prefixes.iter().any(|prefix| path.starts_with(prefix));
-    let suite = |name: &str| {
-        path.starts_with("e2e/tests/") && !path.starts_with(&format!("e2e/tests/{name}/"))
-    };
     let is_unrelated = match stage {
-        Stage::Faults => {
-            suite("crashes") || under(KUBERNETES) || under(&["connect/", "docs/", "services/"])
-        }
-        Stage::Clients => under(KUBERNETES) || under(&["connect/connectors/", "docs/"]),
-        Stage::Connect => suite("connect") || under(KUBERNETES),
-        Stage::Connectors => under(KUBERNETES) || under(&["e2e/tests/", "streams/"]),
-        Stage::Kubernetes => suite("kubernetes") || path.contains("/tests/") && !under(&["e2e/"]),
-        Stage::Api => under(&["charts/", "cli/", "docs/", "e2e/", "examples/", "testing/"]),
+        Stage::Faults => under(KUBERNETES) || under(&["connect/", "services/"]),
+        Stage::Clients => under(KUBERNETES) || under(&["connect/connectors/"]),
+        Stage::Connect => under(KUBERNETES),
+        Stage::Connectors => under(KUBERNETES) || under(&["streams/"]),
+        Stage::Api => under(&["charts/", "cli/", "e2e/", "examples/", "testing/"]),
         _ => false,
     };
     !is_unrelated && !under(CHECKED_ELSEWHERE)
