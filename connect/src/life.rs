@@ -32,7 +32,6 @@ pub(crate) struct Life {
     pub(crate) settings: WorkerSettings,
     pub(crate) client: Client,
     pub(crate) names: Names,
-    /// For requests to other workers.
     pub(crate) to_peers: reqwest::Client,
     pub(crate) phase: watch::Sender<Phase>,
     pub(crate) changes: watch::Sender<u64>,

@@ -26,7 +26,6 @@ use crate::life::Life;
 use crate::loggers::cluster::Follower;
 use crate::metrics::Skipped;
 
-/// A herder's backing stores.
 pub(crate) struct Stores {
     pub(crate) client: Client,
     pub(crate) producer: Producer,

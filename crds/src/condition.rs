@@ -140,8 +140,8 @@ reasons! {
     /// A broker's volume no longer exists, or will be deleted when its pod stops. Restore or
     /// replace it as described in the message.
     VolumeLost,
-    /// The brokers could not confirm that the next step is safe. Restarts and removals are paused
-    /// until they can.
+    /// The brokers did not report whether the next step is safe. Restarts and removals are paused
+    /// until they do.
     SafetyUnknown,
     /// The cluster's identity is missing. Restore the object named in the message.
     IdentityLost,

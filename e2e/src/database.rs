@@ -27,7 +27,6 @@ pub struct DatabaseServer {
     /// `stranger.pem` (an unrelated CA).
     pub dir: PathBuf,
     user: Option<u32>,
-    /// The program and its options.
     line: Vec<String>,
     /// The signal that immediately stops the server and its children.
     signal: &'static str,

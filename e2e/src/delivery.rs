@@ -15,7 +15,6 @@ use crate::wait;
 
 /// Records per write.
 const STEP: u64 = 1000;
-/// How long a fault lasts.
 const OUTAGE: Duration = Duration::from_secs(3);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

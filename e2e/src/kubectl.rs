@@ -186,7 +186,6 @@ impl Namespace {
         text::last_counts(&self.exec("connect", &["file", "cat", file], "")?)
     }
 
-    /// Prints diagnostics.
     fn print_state(&self) {
         let show = |arguments: &[&str]| {
             let text = self.kubectl(arguments, "").unwrap_or_else(|error| format!("{error:#}"));

@@ -21,7 +21,7 @@ pub const BUCKET: &str = "lake";
 const VERSION: &str = "4.18";
 const DEADLINE: Duration = Duration::from_secs(120);
 
-/// Each has a port, and the next one for gRPC.
+/// Server components. Each uses one port, and the next one for gRPC.
 const PARTS: [&str; 4] = ["s3", "master", "volume", "filer"];
 /// Telemetry is disabled.
 const OPTIONS: &str = "server -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.electionTimeout=1s \
@@ -151,7 +151,6 @@ fn upload<B: AsRef<[u8]>>(url: &str, files: impl IntoIterator<Item = (String, B)
     run(&transfers)
 }
 
-/// Two lines of a configuration of `curl`.
 fn transfer(url: &str, option: &str, file: &Path, path: &str) -> String {
     format!("{option} = {file:?}\nurl = \"{url}/{BUCKET}/{}\"\n", encode(path))
 }

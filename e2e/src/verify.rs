@@ -18,11 +18,11 @@ const START_DEADLINE: Duration = Duration::from_secs(120);
 const END_DEADLINE: Duration = Duration::from_secs(240);
 /// Time for kubectl to attach to a pod's output.
 const CONNECTS: Duration = Duration::from_secs(2);
-/// Longer than any test: it is ended by a signal.
+/// Longer than any test, since a signal stops the checker.
 const SECONDS: u64 = 3_600;
 /// Records per second.
 const RATE: u32 = 300;
-/// A client that reads its files again when the User's Secret changes.
+/// Client properties that reload the certificate files when the User's Secret changes.
 const CERTIFICATE_KEYS: &str = "security.protocol=SSL
 ssl.truststore.type=PEM
 ssl.truststore.location=/etc/vltava-user/ca.crt

@@ -15,7 +15,6 @@ const INTERVAL: Duration = Duration::from_millis(500);
 /// Grace period for the operator to notice an unready pod.
 const STALE: Duration = Duration::from_secs(10);
 
-/// A snapshot of a broker's pod.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Broker {
     uid: String,
@@ -25,7 +24,6 @@ struct Broker {
     serves: bool,
 }
 
-/// A snapshot of the Cluster and its pods.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct Sample {
     /// Whether the Cluster reports Ready for its latest generation.

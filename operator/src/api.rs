@@ -18,12 +18,9 @@ use serde_json::json;
 
 use crate::verdict::Verdict;
 
-/// Maximum number of objects in a list response.
 const LIST_LIMIT: u32 = 1000;
-/// Page size for paginated lists.
 const PAGE: u32 = 500;
 
-/// A request to the Kubernetes API failed.
 #[derive(Debug, thiserror::Error)]
 #[error("failed to {doing}: {}", describe(source))]
 pub(crate) struct ApiFailure {
@@ -53,12 +50,10 @@ impl ApiFailure {
         matches!(&self.source, kube::Error::Api(_))
     }
 
-    /// Returns a user-facing message.
     pub(crate) fn describe(&self) -> String {
         format!("failed to {}: {}", self.doing, describe(&self.source))
     }
 
-    /// Converts the failure to a verdict for the reconciled object.
     pub(crate) fn verdict(&self) -> Verdict {
         if self.is_refusal() {
             Verdict::stalled(Reason::ApiError, self.describe())
@@ -75,7 +70,6 @@ fn describe(error: &kube::Error) -> String {
     }
 }
 
-/// A namespaced kind with a static type.
 pub(crate) trait Namespaced:
     Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned
 {
@@ -88,7 +82,6 @@ impl<K> Namespaced for K where
 {
 }
 
-/// Whether an object is being deleted.
 pub(crate) fn is_deleted<K: Resource>(object: &K) -> bool {
     object.meta().deletion_timestamp.is_some()
 }
@@ -141,7 +134,6 @@ where
     failed.into_iter().next().map_or(Ok(()), |(_, failure)| Err(failure))
 }
 
-/// Reads one object, or `None` if there is none.
 pub(crate) async fn get<K: Namespaced>(
     client: &Client,
     namespace: &str,
@@ -252,7 +244,6 @@ async fn delete_if<K: Namespaced>(
     }
 }
 
-/// Sets one label of an object.
 pub(crate) async fn label<K: Namespaced>(
     client: &Client,
     object: &K,
@@ -262,7 +253,6 @@ pub(crate) async fn label<K: Namespaced>(
     set_metadata(client, object, "label", json!({"labels": {key: value}})).await
 }
 
-/// Sets one annotation of an object.
 pub(crate) async fn annotate<K: Namespaced>(
     client: &Client,
     object: &K,
@@ -327,7 +317,6 @@ pub(crate) async fn merge<K: Namespaced>(
     }
 }
 
-/// Lists the objects in a namespace that match the labels.
 pub(crate) async fn list<K: Namespaced>(
     client: &Client,
     namespace: &str,

@@ -4,9 +4,7 @@ use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// Initial delay.
 const BASE: Duration = Duration::from_millis(500);
-/// Maximum delay.
 const MAX: Duration = Duration::from_secs(60);
 /// Maximum number of tracked objects. Others retry with the initial delay.
 const MAX_OBJECTS: usize = 100_000;
@@ -24,7 +22,6 @@ impl Backoff {
         (failures, backoff::jitter(wait, 1.0..1.25))
     }
 
-    /// Forgets an object's failures.
     pub(crate) fn succeeded(&self, uid: &str) {
         self.lock().remove(uid);
     }

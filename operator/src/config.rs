@@ -16,9 +16,7 @@ pub(crate) const POD_VARIABLE: &str = "POD_NAME";
 /// Environment variable with the name of the webhook's Service, Secret and
 /// ValidatingWebhookConfiguration.
 pub(crate) const WEBHOOK_VARIABLE: &str = "WEBHOOK_NAME";
-/// Port of the admission webhook.
 pub(crate) const DEFAULT_WEBHOOK_PORT: u16 = 9443;
-/// Name of the lease.
 pub(crate) const LEASE_NAME: &str = "vltava-operator";
 
 /// A validation error in a Streams application's spec.

@@ -15,7 +15,6 @@ const OFFSETS_TIMEOUT: Duration = Duration::from_secs(45);
 /// connect.
 const RESTART_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// A request to a worker failed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RestFailure {
     /// The worker rejected the request. Not retriable.
@@ -166,7 +165,6 @@ impl ConnectRest {
         self.order(self.request(Method::POST, url, "/connectors").json(&body)).await
     }
 
-    /// Replaces a connector's configuration.
     pub(crate) async fn reconfigure(
         &self,
         url: &str,
@@ -207,7 +205,6 @@ impl ConnectRest {
         Ok(found.map(|Offsets { offsets }| offsets))
     }
 
-    /// Writes offsets of a stopped connector.
     pub(crate) async fn alter_offsets(
         &self,
         url: &str,
@@ -218,7 +215,6 @@ impl ConnectRest {
         self.order(request.json(body).timeout(OFFSETS_TIMEOUT)).await
     }
 
-    /// Deletes all offsets of a stopped connector.
     pub(crate) async fn reset_offsets(&self, url: &str, name: &str) -> Result<(), RestFailure> {
         let request = self.request(Method::DELETE, url, &format!("/connectors/{name}/offsets"));
         self.order(request.timeout(OFFSETS_TIMEOUT)).await

@@ -20,10 +20,8 @@ use crate::metrics::Metrics;
 use crate::tenure::Tenure;
 use crate::topic::{Creations, Others, RecentClusters, TopicCache};
 
-/// Timeout for HTTP requests to workers.
 pub(crate) const HTTP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// State shared by all reconcilers.
 pub(crate) struct Context {
     pub(crate) client: Client,
     pub(crate) config: OperatorConfig,

@@ -21,7 +21,6 @@ const WINDOW: Duration = Duration::from_secs(60);
 /// An object's UID, and a note.
 type Said = (Option<String>, Option<String>);
 
-/// Publishes Events in the operator's name.
 pub(crate) struct Events {
     client: Client,
     reporter: Reporter,
@@ -40,7 +39,6 @@ impl Events {
         }
     }
 
-    /// Publishes an Event of an object.
     pub(crate) async fn publish(
         &self,
         event: &Event,

@@ -37,7 +37,6 @@ impl Moment {
     }
 }
 
-/// The fail points of this process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct FailPoints {
     folder: Option<PathBuf>,

@@ -44,7 +44,6 @@ struct Seen {
     theirs: Option<(Option<String>, Instant)>,
 }
 
-/// This operator installation.
 pub(crate) struct Installation {
     /// `None` if leader election is disabled.
     client: Option<Client>,

@@ -19,7 +19,6 @@ use crate::config::AppProblem;
 /// Total timeout of an operation.
 const ORDER_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A failed Kafka operation.
 #[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum KafkaFailure {
     /// The broker rejected the request. Not retriable.
@@ -58,7 +57,6 @@ impl From<ResetFailure> for KafkaFailure {
     }
 }
 
-/// Cluster metadata.
 #[derive(Debug)]
 pub(crate) struct ClusterInfo {
     pub(crate) id: String,
@@ -66,7 +64,6 @@ pub(crate) struct ClusterInfo {
     pub(crate) brokers: Vec<i32>,
 }
 
-/// A topic's live state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct LiveTopic {
     pub(crate) id: String,
@@ -86,7 +83,6 @@ pub(crate) struct LiveTopic {
 /// A change of one key of a topic's configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum KeyChange {
-    /// Set a new value.
     Set(String),
     /// Revert to the cluster default.
     Clear,
@@ -102,7 +98,6 @@ impl From<KeyChange> for ConfigOp {
 }
 
 impl KafkaClients {
-    /// Describes the cluster at `address`.
     pub(crate) async fn cluster(&self, address: &str) -> Result<ClusterInfo, KafkaFailure> {
         let admin = self.admin(address);
         let cluster = within(admin.describe_cluster()).await?;

@@ -50,9 +50,7 @@ pub(crate) type Map = BTreeMap<String, String>;
 /// The labels of an owner's objects: owner key (`vltava.dev/cluster`), owner name and component.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Labels<'a> {
-    /// Key of the owner's label.
     pub(crate) owner_key: &'static str,
-    /// Name of the owner.
     pub(crate) owner: &'a str,
     /// `broker`, `connect`, `registry`, `rest-proxy` or `streams`.
     pub(crate) component: &'static str,
@@ -64,7 +62,6 @@ impl Labels<'_> {
         Map::from([(self.owner_key.to_owned(), self.owner.to_owned())])
     }
 
-    /// Returns [`Self::selector`] as a `LabelSelector`.
     pub(crate) fn label_selector(&self) -> LabelSelector {
         LabelSelector { match_labels: Some(self.selector()), ..Default::default() }
     }
@@ -74,7 +71,6 @@ impl Labels<'_> {
         format!("{}={}", self.owner_key, self.owner)
     }
 
-    /// All labels of an object.
     pub(crate) fn all(&self) -> Map {
         let mut labels = self.selector();
         labels.insert("app.kubernetes.io/name".to_owned(), "vltava".to_owned());

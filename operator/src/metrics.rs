@@ -53,7 +53,6 @@ impl CertificateLabels {
     }
 }
 
-/// All metrics, and the registry that writes them.
 #[derive(Debug)]
 pub(crate) struct Metrics {
     registry: Registry,
@@ -103,7 +102,6 @@ impl Metrics {
         self.objects.get_or_create(&StateLabels { kind, state }).set(count);
     }
 
-    /// Counts a write of a status.
     pub(crate) fn wrote_status(&self, kind: &'static str) {
         self.status_writes.get_or_create(&KindLabel { kind }).inc();
     }
@@ -134,7 +132,6 @@ impl Metrics {
         }
     }
 
-    /// Sets whether this operator is the leader.
     pub(crate) fn set_leading(&self, leads: bool) {
         self.leading.set(if leads { 1.0 } else { 0.0 });
     }

@@ -37,7 +37,6 @@ pub(crate) struct ClusterFound {
 }
 
 impl ClusterFound {
-    /// Reads the cluster of a reference.
     pub(crate) async fn get(
         ctx: &Context,
         namespace: &str,
@@ -71,7 +70,6 @@ fn serves(cluster: &Cluster, now: Timestamp) -> bool {
     !is_new && cluster.status.as_ref().is_some_and(|status| status.ready_replicas > 0)
 }
 
-/// Returns the reason of the `Ready` condition.
 pub(crate) fn ready_reason(conditions: &[Condition]) -> String {
     conditions.iter().find(|c| c.type_ == "Ready").map(|c| c.reason.clone()).unwrap_or_default()
 }

@@ -179,7 +179,6 @@ async fn lead(
     result
 }
 
-/// Runs all controllers until `stop`.
 async fn control(
     client: Client,
     config: OperatorConfig,

@@ -37,7 +37,7 @@ pub(crate) fn run(check: bool) -> Result<()> {
 /// Converts a CRD to a template that Helm retains on uninstall and does not interpolate.
 fn template(yaml: &str) -> Result<String> {
     let body = yaml.strip_prefix(::crds::render::HEADER).context("it has no header")?;
-    ensure!(!body.contains("{{"), "a text in it looks like a template");
+    ensure!(!body.contains("{{"), "the definition contains Helm template delimiters");
     let body = body.replacen("metadata:\n", ANNOTATIONS, 1);
     ensure!(body.contains(ANNOTATIONS), "it has no metadata");
     Ok(format!("{HEADER}{{{{- if .Values.crds.install }}}}\n{body}{{{{- end }}}}\n"))
@@ -113,7 +113,7 @@ fn rendered(helm: &Path, chart: &Path) -> Result<()> {
         || everything.contains("kind: CustomResourceDefinition")
         || everything.contains("kind: ValidatingWebhookConfiguration")
     {
-        bail!("a chart for one namespace without definitions must have neither");
+        bail!("a single-namespace chart without CRDs must not contain cluster-scoped resources");
     }
     process::output(Command::new(helm).args(["lint", "--strict"]).arg(chart)).map(drop)
 }

@@ -26,7 +26,7 @@ pub(crate) fn write_or_check(path: &Path, text: &str, check: bool, command: &str
     }
     if let Some(folder) = path.parent() {
         std::fs::create_dir_all(folder)
-            .with_context(|| format!("failed to make {}", folder.display()))?;
+            .with_context(|| format!("failed to create {}", folder.display()))?;
     }
     std::fs::write(path, text).with_context(|| format!("failed to write {}", path.display()))
 }

@@ -60,7 +60,7 @@ pub(crate) fn ensure(needs: &[Need]) -> Result<()> {
 /// running as root on Debian.
 pub(crate) fn install(packages: &[&str]) -> Result<()> {
     if !can_install() {
-        bail!("missing on this machine: Debian's {}, or what is like it", packages.join(", "));
+        bail!("missing on this machine: Debian's {}, or an equivalent", packages.join(", "));
     }
     run(command("apt-get").args(["update", "-qq"]))?;
     run(command("apt-get")

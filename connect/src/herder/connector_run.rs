@@ -73,7 +73,6 @@ pub fn run_connector(
     handle
 }
 
-/// One run of a connector.
 struct Run {
     shared: Arc<Shared>,
     events: mpsc::Sender<Message>,

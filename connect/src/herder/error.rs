@@ -11,7 +11,6 @@ pub enum HerderError {
     Starting(String),
     #[error("{0}")]
     NotFound(String),
-    /// A connector with that name already exists.
     #[error("{0}")]
     Conflict(String),
     #[error("{0}")]
@@ -31,7 +30,6 @@ pub enum HerderError {
     Closed,
 }
 
-/// Formats Kafka's message for an invalid configuration.
 fn invalid(problems: &[ConfigProblem]) -> String {
     let mut text = format!(
         "Connector configuration is invalid and contains the following {} error(s):",

@@ -71,7 +71,6 @@ impl Herder {
     }
 }
 
-/// The files that a configuration names, by key.
 pub(crate) fn files<'a>(plugins: &Plugins, config: &'a Config) -> Vec<(&'static str, &'a str)> {
     let class = config.get(CONNECTOR_CLASS).map(|class| class.trim()).unwrap_or_default();
     let Some((_, connector)) = plugins.connector(class) else { return Vec::new() };

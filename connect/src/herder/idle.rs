@@ -16,7 +16,6 @@ use crate::plugins::PluginKind;
 use crate::runtime::sink_task::group_id;
 use crate::runtime::subscription;
 
-/// Timeout for querying task progress on another worker.
 const PROGRESS_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Started {

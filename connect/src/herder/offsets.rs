@@ -1,8 +1,8 @@
 //! Reading and altering connector offsets (KIP-875).
 //!
-//! A source's are in the offset topic: `{"partition":{"filename":"a"},"offset":{"position":3}}`. A
-//! sink's are those of its consumer group:
-//! `{"partition":{"kafka_topic":"t","kafka_partition":0},"offset":{"kafka_offset":5}}`.
+//! Source offsets are stored in the offset topic:
+//! `{"partition":{"filename":"a"},"offset":{"position":3}}`. Sink offsets are consumer group
+//! offsets: `{"partition":{"kafka_topic":"t","kafka_partition":0},"offset":{"kafka_offset":5}}`.
 //!
 //! Checks that a connector has stopped before its offsets are changed.
 

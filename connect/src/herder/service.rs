@@ -21,7 +21,6 @@ use crate::kafka::TopicLog;
 use crate::metrics::{self, Skipped};
 use crate::plugins::Plugins;
 
-/// A worker's herder once it has started.
 #[derive(Debug)]
 pub(crate) struct Started {
     pub shared: Arc<Shared>,

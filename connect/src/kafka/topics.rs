@@ -8,7 +8,6 @@ use protocol::ErrorCode;
 
 use super::topic_log::StoreError;
 
-/// Backoff before retrying topic creation.
 const BACK_OFF: Duration = Duration::from_millis(500);
 
 /// Settings for creating a missing topic.

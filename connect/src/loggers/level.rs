@@ -35,7 +35,6 @@ impl Level {
         LEVELS[self as usize].1
     }
 
-    /// The level in a directive of `tracing`'s filters.
     pub(super) fn directive(self) -> &'static str {
         match self {
             Level::Off | Level::Fatal => "off",

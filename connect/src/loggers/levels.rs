@@ -20,14 +20,12 @@ pub struct LoggerLevel {
     pub last_modified: Option<u64>,
 }
 
-/// The levels of a process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Levels {
     /// Levels by name prefix. The prefix of [`ROOT`] is empty.
     set: BTreeMap<String, Level>,
     /// Directives on spans.
     others: Vec<String>,
-    /// When each logger was last changed.
     modified: BTreeMap<String, u64>,
 }
 
@@ -47,7 +45,6 @@ impl Levels {
         levels
     }
 
-    /// Formats the levels as filter directives.
     pub(super) fn directives(&self) -> String {
         let set = self.set.iter().filter(|(name, _)| is_target(name));
         let set = set.map(|(name, level)| match name.as_str() {

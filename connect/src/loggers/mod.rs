@@ -86,7 +86,6 @@ pub(crate) fn all() -> BTreeMap<String, LoggerLevel> {
     }
 }
 
-/// Returns a logger's level, or `None` if it is unknown.
 pub(crate) fn get(name: &str) -> Option<LoggerLevel> {
     match LOGGING.get() {
         Some(logging) => logging.levels.lock().get(name, &known()),

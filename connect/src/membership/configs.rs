@@ -10,7 +10,6 @@ use tokio::sync::watch;
 use super::{Admission, Shared};
 use crate::herder::HerderError;
 
-/// Backoff after a failed config topic read.
 pub(super) const BACK_OFF: Duration = Duration::from_millis(250);
 
 impl Shared {

@@ -16,7 +16,6 @@ use super::names::worker_id;
 use super::{Names, Shared, addresses};
 use crate::herder::HerderError;
 
-/// Interval between session key expiry checks.
 const KEY_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 impl Shared {

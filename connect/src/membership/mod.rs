@@ -248,7 +248,6 @@ impl GroupProtocol for Shared {
     }
 }
 
-/// A worker in its group.
 #[derive(Debug)]
 pub(crate) struct Membership {
     shared: Arc<Shared>,

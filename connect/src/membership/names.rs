@@ -15,7 +15,6 @@ const INSTANCE_PREFIX: &str = "vltava-";
 /// Prefix of an explicitly configured name.
 const NAMED: &str = "named-";
 
-/// A worker's names in its group.
 #[derive(Clone, Debug)]
 pub(crate) struct Names {
     pub(crate) group: String,

@@ -9,7 +9,6 @@ use tokio::sync::watch;
 use super::Shared;
 use crate::herder::machine::Share;
 
-/// The jobs that the herder was given.
 #[derive(Default)]
 struct Jobs {
     running: Work,

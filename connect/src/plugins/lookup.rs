@@ -26,7 +26,6 @@ impl Plugins {
         ))
     }
 
-    /// Formats the error for an unknown class.
     pub(crate) fn not_found(&self, name: &str) -> String {
         self.how_to_get(name).unwrap_or_else(|| format!("Class {name} could not be found."))
     }

@@ -9,7 +9,6 @@ use crate::api::{ConfigProvider, ConnectError};
 use crate::config::{Config, ConfigProblem, with_prefix};
 use crate::plugins::Plugins;
 
-/// The worker's key that lists the names of its providers.
 pub(crate) const PROVIDERS: &str = "config.providers";
 
 /// Limits on the number of references per configuration and their resolved size.
@@ -24,7 +23,6 @@ pub(crate) struct Providers {
     of_worker: Hidden,
 }
 
-/// A configuration with its references resolved.
 pub(crate) struct Resolved {
     pub config: Config,
     pub hidden: Hidden,

@@ -7,7 +7,6 @@ use super::RestError;
 use crate::config::{Config, ConfigProblem};
 use crate::herder::HerderError;
 
-/// The body as a JSON object.
 pub(super) fn object(body: &Bytes) -> Result<Map<String, Json>, RestError> {
     match serde_json::from_slice(body) {
         Ok(Json::Object(object)) => Ok(object),

@@ -27,7 +27,6 @@ pub use error::RestError;
 pub use guard::Guard;
 pub(crate) use ports::Ports;
 
-/// Maximum request body size.
 const MAX_BODY_BYTES: usize = 4 << 20;
 
 /// Builds a worker's REST router.

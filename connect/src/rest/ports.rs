@@ -45,7 +45,6 @@ impl Ports {
         self.access.as_ref().is_some_and(|of_group| of_group.access.requires_tls())
     }
 
-    /// Serves `api` on `listener`, whose address is `address`, until `stop`.
     pub(crate) fn serve(
         &self,
         listener: TcpListener,

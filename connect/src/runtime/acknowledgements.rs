@@ -13,7 +13,7 @@ const UNKNOWN_OFFSET: i64 = -1;
 pub(super) struct Acknowledgements(Arc<Mutex<Vec<Option<i64>>>>);
 
 impl Acknowledgements {
-    /// Adds the next records. Each that was written takes the next of the `offsets`.
+    /// Appends records. Each written record consumes the next entry of `offsets`.
     pub(super) fn add(&self, are_written: impl IntoIterator<Item = bool>, offsets: Vec<i64>) {
         let mut offsets = offsets.into_iter();
         let offset =

@@ -28,12 +28,10 @@ impl Budget {
         Arc::new(Budget { total, held: AtomicUsize::new(0), tasks: AtomicUsize::new(0) })
     }
 
-    /// The bytes that all tasks hold now.
     pub(crate) fn held(&self) -> usize {
         self.held.load(Relaxed)
     }
 
-    /// Creates a share for a new task.
     pub(super) fn share(self: &Arc<Self>) -> Share {
         self.tasks.fetch_add(1, Relaxed);
         Share { budget: Arc::clone(self), held: 0 }

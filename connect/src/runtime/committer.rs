@@ -56,8 +56,8 @@ impl Committer {
         self.run_until(&CancellationToken::new(), submitted, commits).await
     }
 
-    /// As [`Committer::run`]. What is not acknowledged when `abandoned` is cancelled is not
-    /// committed, and is read again.
+    /// Like [`Committer::run`]. Records still unacknowledged when `abandoned` is cancelled are not
+    /// committed, and will be reread.
     pub(super) async fn run_until(
         self,
         abandoned: &CancellationToken,

@@ -74,7 +74,7 @@ impl DeadLetters {
     /// holds the record.
     ///
     /// # Errors
-    /// When it cannot be sent: the record would be lost.
+    /// If the dead letter cannot be sent, which would lose the record.
     pub async fn send(
         &self,
         id: &TaskId,

@@ -12,7 +12,6 @@ pub const TRYING_AGAIN: &str = "trying again: ";
 /// Delay before restarting after a retriable failure.
 const RESTART_DELAY: Duration = Duration::from_secs(5);
 
-/// Backoff after a retriable error.
 pub(super) const BACK_OFF: Duration = Duration::from_millis(500);
 
 /// Sleeps for `time`. Returns `false` if stopped first.
@@ -29,7 +28,6 @@ pub(crate) async fn overdue(stop: &CancellationToken, graceful: Duration) {
     tokio::time::sleep(graceful).await;
 }
 
-/// Formats an error as a status trace.
 pub(crate) fn trace(error: &ConnectError) -> String {
     let prefix = if error.is_retriable() { TRYING_AGAIN } else { "" };
     format!("{prefix}{error}")

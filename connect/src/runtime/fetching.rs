@@ -1,4 +1,4 @@
-//! Conversions by converters that have to fetch something first, such as a schema from a registry.
+//! Conversions that must first fetch data, such as a schema from a registry.
 
 use crate::api::{ConnectError, Converter, DataError};
 

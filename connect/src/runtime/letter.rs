@@ -17,7 +17,6 @@ const MAX_MESSAGE: usize = 1_000;
 
 pub(super) type Header = (Str, Option<Bytes>);
 
-/// The dead letter for one record.
 #[derive(Debug)]
 pub(super) struct Letter {
     pub(super) whole: ProducerRecord,

@@ -18,7 +18,6 @@ struct ConnectorLabel {
     connector: String,
 }
 
-/// Registers the tasks' current values.
 pub(crate) fn register(
     registry: &mut Registry,
     settings: &WorkerSettings,

@@ -56,7 +56,6 @@ pub(crate) fn access_problems(worker: &Config, connector: &Config) -> Vec<Config
     problems
 }
 
-/// Returns the producer's maximum record size.
 pub(super) fn max_record_bytes(config: &ProducerConfig) -> usize {
     config.max_request_bytes.min(config.buffer_bytes)
 }

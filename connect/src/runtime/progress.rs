@@ -16,12 +16,10 @@ pub struct Progress {
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Counts {
-    /// Records that the task delivered.
     delivered: u64,
     /// Acknowledged or skipped records whose offsets are committed.
     committed: u64,
     at_end: bool,
-    /// The current step.
     step: Option<Step>,
     /// Incremented whenever the task makes progress.
     advances: u64,
@@ -52,12 +50,10 @@ impl Progress {
         self.counts.lock().step = Some(step);
     }
 
-    /// Records progress.
     pub(super) fn advance(&self) {
         self.counts.lock().advances += 1;
     }
 
-    /// Marks the task as idle.
     pub(super) fn idle(&self) {
         let mut counts = self.counts.lock();
         counts.step = None;

@@ -74,7 +74,6 @@ impl Reporter {
         self.send(TaskEvent::Note { id: self.id.clone(), epoch: self.epoch, note }).await;
     }
 
-    /// Calls [`Reporter::topic_used`] with the current time.
     pub(super) async fn topic_used_now(&self, topic: &str) {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         self.topic_used(topic, i64::try_from(now.as_millis()).unwrap_or(i64::MAX)).await;

@@ -11,7 +11,6 @@ use super::acknowledgements::Acknowledgements;
 use super::committer::Submitted;
 use crate::api::OffsetMap;
 
-/// A record's source partition and offset.
 pub(super) struct Origin {
     pub(super) partition: Arc<OffsetMap>,
     pub(super) offset: OffsetMap,

@@ -124,7 +124,6 @@ impl SinkLoop {
         result
     }
 
-    /// Cleans up after the loop exits with `result`.
     async fn close(
         &mut self,
         mut at: SinkState,

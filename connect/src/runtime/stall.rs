@@ -11,7 +11,6 @@ use super::reporting::Reporter;
 
 const SAMPLES_PER_TIMEOUT: u32 = 10;
 
-/// A kind of work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
     Start,

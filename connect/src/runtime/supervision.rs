@@ -9,7 +9,6 @@ use super::budget::Budget;
 use super::owner::{OnlyWorker, TaskOwner};
 use super::progress::Progress;
 
-/// Supervision state for one run of a task.
 #[derive(Clone, Debug)]
 pub(super) struct Supervision {
     pub(super) owner: Arc<dyn TaskOwner>,

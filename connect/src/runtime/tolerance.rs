@@ -33,7 +33,6 @@ impl ErrorHandler {
         self.retry_async(|| std::future::ready(operation())).await
     }
 
-    /// Async version of [`ErrorHandler::retry`].
     pub(super) async fn retry_async<T, E: Into<ConnectError>, F: Future<Output = Result<T, E>>>(
         &self,
         mut operation: impl FnMut() -> F,

@@ -25,7 +25,6 @@ const LOAD_FACTOR: f32 = 0.75;
 const BUCKETS: u32 = 16;
 const THRESHOLD: u32 = 12;
 
-/// Values by key.
 pub(super) type Entries = BTreeMap<Bytes, Bytes>;
 
 /// An error locating where a stream deviates from the format.
@@ -77,7 +76,6 @@ pub(super) fn encode(entries: &Entries) -> Option<Vec<u8>> {
 
 struct Input<'a> {
     rest: &'a [u8],
-    /// Total stream length.
     length: usize,
     /// The expected class descriptor of the next array.
     array_class: &'static [u8],

@@ -57,8 +57,7 @@ impl Worker {
     /// [`WorkerHandle::run_connectors`].
     ///
     /// # Errors
-    /// As [`Worker::start`], and when the file is damaged, cannot be written, or is another
-    /// worker's.
+    /// As [`Worker::start`], and if the file is corrupt, unwritable or locked by another worker.
     pub async fn start_standalone(
         config: WorkerConfig,
         offsets: &Path,
@@ -88,7 +87,6 @@ async fn run(life: Life, file: OffsetFile, stop: CancellationToken) {
     file.lock().close();
 }
 
-/// Waits for the brokers, and starts the herder.
 async fn start(
     life: &Life,
     client: &Client,

@@ -17,7 +17,6 @@ use parking_lot::Mutex;
 
 use crate::{BACK_OFF, MAX_BUFFERED, definition, in_time};
 
-/// Records per batch.
 const BATCH: i64 = 10;
 
 /// A sink connector and its external system.
@@ -75,7 +74,6 @@ impl ErrantRecordReporter for Errant {
     }
 }
 
-/// A running task and its worker-side state.
 struct Running {
     task: Box<dyn SinkTask>,
     partition: TopicPartition,

@@ -63,7 +63,6 @@ pub trait SourceUnderTest: Send {
     }
 }
 
-/// A source's committed offsets.
 #[derive(Clone, Debug, Default)]
 struct Committed(BTreeMap<String, OffsetMap>);
 

@@ -90,8 +90,7 @@ async fn a_paused_source_reads_nothing_until_it_is_resumed() {
     assert_eq!(status, 202);
     platform.until_state("source", None, "PAUSED").await;
     platform.until_state("source", Some(0), "PAUSED").await;
-    // A poll that had begun before the pause may still end; it ends before the second pause is seen
-    // to change nothing.
+    // Let any poll that started before the pause finish.
     tokio::time::sleep(std::time::Duration::from_millis(500)).await;
     append(&platform.file("in.txt"), "two\n");
     tokio::time::sleep(std::time::Duration::from_millis(500)).await;

@@ -22,7 +22,6 @@ pub(crate) struct Platform {
     worker: Option<WorkerHandle>,
     /// A separate runtime for a killable worker.
     apart: Option<tokio::runtime::Runtime>,
-    /// How often tasks commit offsets.
     pub(crate) flush_interval_ms: u32,
     http: reqwest::Client,
 }
@@ -158,7 +157,6 @@ impl Platform {
         self.request(Method::PUT, path, body).await
     }
 
-    /// Waits until a connector has nothing left to do.
     pub(crate) async fn until_idle(&self, name: &str) {
         let herder = self.herder();
         eventually(name, || async {
@@ -217,13 +215,11 @@ impl Platform {
         producer.close().await.unwrap();
     }
 
-    /// Creates a connector over REST.
     pub(crate) async fn create(&self, name: &str, config: Value) {
         let (status, answer) = self.put(&format!("/connectors/{name}/config"), Some(config)).await;
         assert_eq!(status, 201, "{answer}");
     }
 
-    /// The first `count` records of a topic's partition 0.
     pub(crate) async fn records(&self, topic: &'static str, count: usize) -> Vec<ConsumerRecord> {
         let client = self.client();
         eventually(topic, || async {

@@ -1,4 +1,4 @@
-//! `Filter`: drops every record that it is given. A predicate chooses them.
+//! `Filter`: drops every record. Use a predicate to select which ones.
 
 use connect_api::config::{ConfigDef, Parsed};
 use connect_api::{ConnectRecord, DataError, Transformation};

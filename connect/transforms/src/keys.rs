@@ -39,7 +39,6 @@ pub(crate) fn get<'a>(config: &'a Parsed, key: &str) -> &'a str {
     config.text(key).unwrap_or_default()
 }
 
-/// An error about the value of a key.
 pub(crate) fn invalid(key: &str, why: impl std::fmt::Display) -> DataError {
     DataError::new(format!("Invalid value for configuration {key}: {why}"))
 }

@@ -11,7 +11,6 @@ use connect_api::{
 use crate::predicates::{HasHeaderKey, RecordIsTombstone, TopicNameMatches};
 use crate::side::{Change, OnSide, Side};
 
-/// A type constructed from a configuration.
 pub(crate) trait Configured: Sized + Send + Sync + 'static {
     fn def() -> ConfigDef;
 

@@ -24,7 +24,6 @@ pub(crate) struct Rest {
     pub offset: Option<i64>,
 }
 
-/// Changes a key or a value.
 pub(crate) trait Change: Send + Sync + std::fmt::Debug {
     fn change(&self, data: SchemaAndValue, rest: &mut Rest) -> Result<SchemaAndValue, DataError>;
 }

@@ -33,7 +33,6 @@ impl Nulls {
         }
     }
 
-    /// A copy of the value of the field at `index`.
     pub(crate) fn field(self, of: &Struct, index: usize) -> Value {
         match (of.values().get(index), of.schema().fields().get(index)) {
             (Some(value), Some(field)) => self.read(value.clone(), &field.schema),
@@ -41,7 +40,6 @@ impl Nulls {
         }
     }
 
-    /// The values of all fields.
     pub(crate) fn values(self, of: Struct) -> Vec<Value> {
         let schema = of.schema().clone();
         let values = of.into_values().into_iter().zip(schema.fields());
@@ -118,7 +116,6 @@ pub(crate) fn finish(builder: SchemaBuilder, optional: bool, default: Value) -> 
     if default.is_null() { builder.build() } else { builder.default_value(default).build() }
 }
 
-/// A struct of these fields.
 pub(crate) fn of_fields(
     fields: impl IntoIterator<Item = Field>,
 ) -> Result<SchemaBuilder, DataError> {

@@ -5,7 +5,6 @@ use connect_api::{Schema, SchemaBuilder, Type, Value};
 
 pub(crate) const MS_PER_DAY: i64 = 24 * 60 * 60 * 1000;
 
-/// The schema of [`DATE`], [`TIME`] or [`TIMESTAMP`].
 pub(crate) fn schema(name: &str) -> SchemaBuilder {
     let type_ = if name == TIMESTAMP { Type::Int64 } else { Type::Int32 };
     SchemaBuilder::new(type_).name(name).version(1)

@@ -51,8 +51,8 @@ super::kind::connector! {
     }
 }
 
-/// Dedicated workers of one connector. Setting an image, configuration or Secrets requires
-/// permission to edit a Connect.
+/// Dedicated workers of one connector. An image, configuration or Secrets cannot be set here,
+/// because they require permission to edit a Connect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]

@@ -11,7 +11,6 @@ use crate::{java::Java, kcat::Kcat, python::Python};
 /// A record as text: keys and values here contain neither tabs nor line ends.
 pub(crate) type Record = (String, String);
 
-/// All of Kafka's codecs, and none.
 pub(crate) const CODECS: [&str; 5] = ["none", "gzip", "snappy", "lz4", "zstd"];
 
 const PARTITIONS: &str = "3";

@@ -32,7 +32,6 @@ impl Java {
         Ok(Self { classpath: format!("{}:{}", self.classpath, classes.display()) })
     }
 
-    /// Builds a command that runs `class`.
     pub(crate) fn program(&self, class: &str) -> Command {
         let mut command = Command::new("java");
         // The JVM is short-lived, so use only C1 and a small heap.
@@ -87,7 +86,6 @@ impl Client for Java {
     }
 }
 
-/// Kafka's administrative tools.
 pub(crate) struct Tools {
     classpath: String,
     broker: SocketAddr,

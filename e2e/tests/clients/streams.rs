@@ -22,7 +22,6 @@ const OUTPUT: &str = "streams-wordcount-output";
 const WORDS: usize = 20;
 /// Lines per write. Each contains every word.
 const LINES: usize = 50;
-/// Settings of an application with the classic protocol.
 const CLASSIC: &str = "consumer.session.timeout.ms=6000";
 
 #[test]

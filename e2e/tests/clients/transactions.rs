@@ -58,7 +58,6 @@ fn copy(client: &Python, broker: SocketAddr) -> Result<()> {
     Ok(())
 }
 
-/// `kafka-transactions`.
 fn tools(broker: SocketAddr) -> Result<()> {
     let tools = Tools::from_environment(broker)?;
     let list = tools.run("TransactionsCommand", &["list"])?;

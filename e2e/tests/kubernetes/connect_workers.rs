@@ -176,7 +176,6 @@ fn is_written_more_than(namespace: &Namespace, before: usize) -> Result<()> {
     Ok(())
 }
 
-/// A block of code in the manual.
 fn block(language: &str, index: usize) -> Result<&'static str> {
     let fence = format!("```{language}\n");
     let rest =

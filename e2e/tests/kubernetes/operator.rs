@@ -78,7 +78,6 @@ pub(crate) fn pods() -> Result<Vec<Pod>> {
     Ok(pods)
 }
 
-/// Returns the leading operator.
 pub(crate) fn leader() -> Result<String> {
     let field = "jsonpath={.spec.holderIdentity}";
     in_namespace(&["get", "lease", "vltava-operator", "--output", field])
@@ -89,12 +88,10 @@ pub(crate) fn log_everything() -> Result<()> {
     install(&["--set", "log=trace"])
 }
 
-/// Undoes [`log_everything`].
 pub(crate) fn log_as_usual() -> Result<()> {
     install(&[])
 }
 
-/// Returns the chart's default image.
 pub(crate) fn default_image() -> Result<String> {
     let chart = std::fs::read_to_string(repository("charts/vltava/Chart.yaml"))?;
     let version = chart.lines().find_map(|line| line.strip_prefix("appVersion:"));

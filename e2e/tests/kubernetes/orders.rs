@@ -70,7 +70,6 @@ endpoints: [{{addresses: [{ip}]}}]
     )
 }
 
-/// Runs a command of the manual.
 fn run(namespace: &Namespace, command: &str) -> Result<String> {
     kubectl(namespace, &command_in_manual(command)?)
 }

@@ -51,7 +51,6 @@ impl Project {
         process::run(self.up()?.arg("--once"), "")
     }
 
-    /// Starts the pipeline; it runs until it is ended.
     pub(crate) fn start(&self) -> Result<Server> {
         Server::start(self.up()?, &self.path("up.log"))
     }
@@ -79,7 +78,6 @@ impl Project {
         fs::metadata(self.path(file)).map_or(0, |metadata| metadata.len())
     }
 
-    /// Waits until the file's counts are these.
     pub(crate) fn wait_for_counts(&self, file: &str, expected: &Counts) -> Result<()> {
         wait::until("the counts", std::time::Duration::from_secs(120), || {
             let difference = text::difference(expected, &self.counts(file)?);

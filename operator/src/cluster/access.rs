@@ -23,7 +23,6 @@ pub(crate) struct Parts {
     authority: Option<Authority>,
 }
 
-/// Reads the objects from the API server.
 pub(crate) async fn look(
     client: &Client,
     namespace: &str,
@@ -87,7 +86,6 @@ pub(super) fn is_tls(identity: Option<&ConfigMap>) -> bool {
 }
 
 impl Parts {
-    /// Returns a client for this cluster's brokers.
     pub(crate) fn brokers<'a>(
         &self,
         clients: (&'a reqwest::Client, &'a KafkaClients),
@@ -98,7 +96,6 @@ impl Parts {
     }
 }
 
-/// Returns a broker client from a cluster's name, namespace, live objects and credentials.
 pub(super) fn brokers<'a>(
     (http, kafka): (&'a reqwest::Client, &'a KafkaClients),
     (name, namespace): (&str, &str),

@@ -31,7 +31,6 @@ pub(crate) struct Live {
     /// when needed.
     pub(crate) unlabelled: Vec<i32>,
     pub(crate) services: Vec<Service>,
-    /// The CA Secret.
     pub(crate) authority: Option<Secret>,
 }
 

@@ -90,24 +90,20 @@ pub(super) fn habits(live: &Live, identity: Option<&Identity>, most: usize) -> H
     Habits { is_replicated: noted.replicated, is_strict: noted.strict || grows }
 }
 
-/// Ids of brokers that have a StatefulSet.
 pub(super) fn set_ids(live: &Live) -> Vec<i32> {
     live.sets.iter().filter(|set| !api::is_deleted(*set)).filter_map(broker_id).collect()
 }
 
-/// Returns the IDs of brokers that have a claim.
 pub(super) fn volume_ids(live: &Live) -> Vec<i32> {
     let mut ids: Vec<i32> = live.claims.iter().filter_map(claim_id).collect();
     ids.extend(&live.unlabelled);
     ids
 }
 
-/// Returns a claim's broker ID.
 fn claim_id(claim: &PersistentVolumeClaim) -> Option<i32> {
     claim.metadata.labels.as_ref()?.get(BROKER_ID)?.parse().ok().filter(|id| *id >= 0)
 }
 
-/// Returns a StatefulSet's broker ID.
 pub(crate) fn broker_id(set: &StatefulSet) -> Option<i32> {
     set.metadata.labels.as_ref()?.get(BROKER_ID)?.parse().ok().filter(|id| *id >= 0)
 }

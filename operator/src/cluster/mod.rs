@@ -230,7 +230,6 @@ fn suspect(cluster: &str, live: &Live, id: i32) -> Option<Suspect> {
     Suspect::of(live.pod(&names::pod(cluster, id)), &set, &names::volume(cluster, id))
 }
 
-/// The outcome of a reconcile step.
 #[derive(Default)]
 struct Pass {
     scaling: Scaling,

@@ -15,12 +15,10 @@ pub(crate) fn broker(cluster: &str, id: i32) -> String {
     format!("{cluster}-{id}")
 }
 
-/// Pod of one broker.
 pub(crate) fn pod(cluster: &str, id: i32) -> String {
     format!("{cluster}-{id}-0")
 }
 
-/// Volume of one broker.
 pub(crate) fn volume(cluster: &str, id: i32) -> String {
     format!("data-{cluster}-{id}")
 }
@@ -30,7 +28,6 @@ pub(crate) fn headless(cluster: &str) -> String {
     format!("{cluster}-brokers")
 }
 
-/// Bootstrap Service.
 pub(crate) fn bootstrap_service(cluster: &str) -> String {
     format!("{cluster}-kafka")
 }
@@ -40,7 +37,6 @@ pub(crate) fn config_map(cluster: &str) -> String {
     format!("{cluster}-broker-config")
 }
 
-/// ConfigMap with the cluster's identity.
 pub(crate) fn identity(cluster: &str) -> String {
     format!("{cluster}-identity")
 }

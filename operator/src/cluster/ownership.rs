@@ -21,7 +21,6 @@ pub(super) fn is_own(wanted: &Wanted, object: &impl Resource) -> bool {
         || labels.iter().all(|(key, value)| object.labels().get(key) == Some(value))
 }
 
-/// Returns the verdict for a foreign object.
 pub(super) fn conflict(kind: &str, name: &str) -> Verdict {
     let text = format!("the cluster needs to own {kind} {name}: give yours another name");
     Verdict::stalled(Reason::Conflict, text)

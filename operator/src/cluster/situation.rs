@@ -78,7 +78,6 @@ pub(crate) fn situation(wanted: &Wanted, live: &Live, now: Timestamp) -> Situati
     }
 }
 
-/// Returns a pod's broker ID.
 fn pod_id(pod: &Pod) -> Option<i32> {
     pod.metadata.labels.as_ref()?.get(BROKER_ID)?.parse().ok()
 }

@@ -175,7 +175,6 @@ pub(crate) fn bandwidth(object: &Cluster) -> Result<Option<u64>, String> {
     given.map(bytes_per_second).transpose()
 }
 
-/// Reads a bandwidth.
 pub(crate) fn bytes_per_second(text: &str) -> Result<u64, String> {
     let read = whole_units(text).filter(|bytes| i64::try_from(*bytes).is_ok());
     read.ok_or_else(|| format!("is {text}: expected bytes per second, such as 50Mi"))

@@ -12,7 +12,6 @@ use crate::context::Context;
 use crate::references::ClusterFound;
 use crate::user::worker::{Found, Kind, Login};
 
-/// The live state.
 #[derive(Debug, Default)]
 pub(crate) struct Live {
     pub(crate) cluster: Option<ClusterFound>,
@@ -28,7 +27,6 @@ pub(crate) struct Live {
 }
 
 impl Live {
-    /// The client for these workers.
     pub(crate) fn rest(&self, ctx: &Context) -> ConnectRest {
         let all_log_in = self.set.as_ref().and_then(Login::of).is_some()
             && self.pods.iter().all(Login::is_used_by);

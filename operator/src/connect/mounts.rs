@@ -1,5 +1,5 @@
-//! The Secrets and ConfigMaps that a Connect names in its annotations. The kubelet mounts them and
-//! the config provider `dir` reads them, so no worker needs the right to read Secrets.
+//! Mounts the Secrets and ConfigMaps listed in a Connect's annotations. The `dir` config provider
+//! reads the files, so workers need no permission to read Secrets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,14 +17,12 @@ const PROVIDERS: &str = "config.providers";
 const PROVIDER: &str = "dir";
 const PROVIDER_CLASS: &str = "org.apache.kafka.common.config.provider.DirectoryConfigProvider";
 
-/// A Secret or ConfigMap and its mount path.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Mount {
     pub(crate) volume: Volume,
     pub(crate) folder: String,
 }
 
-/// An annotation that is not a valid list of names.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum InvalidNames {
     #[error(

@@ -18,12 +18,10 @@ pub(crate) fn common(connect: &str) -> String {
     format!("{connect}-connect")
 }
 
-/// Pod of one worker.
 pub(crate) fn pod(connect: &str, ordinal: i32) -> String {
     format!("{}-{ordinal}", common(connect))
 }
 
-/// Volume of one worker.
 pub(crate) fn volume(connect: &str, ordinal: i32) -> String {
     format!("{VOLUME}-{}", pod(connect, ordinal))
 }

@@ -73,7 +73,8 @@ fn own(wanted: &Wanted) -> Rights {
     let group = names::group_id(&wanted.name);
     // For exactly-once sources.
     rights.allow(TransactionalId, &format!("{group}-*"), &[Write]);
-    // Workers move to the second group if others with another config topic have the first.
+    // Workers move to the dedicated group if workers with another config topic occupy the
+    // configured one.
     for group in [format!("{group}-{}", topic("config")), group] {
         rights.allow(Group, &group, &[Read]);
         rights.allow(TransactionalId, &format!("connect-cluster-{group}"), &[Write]);

@@ -4,7 +4,6 @@ use super::plan::{Change, Live};
 use super::validate::Wanted;
 use crate::connect_rest::{ConnectRest, RestFailure};
 
-/// Reads the connector's live state.
 pub(crate) async fn look(rest: &ConnectRest, wanted: &Wanted) -> Result<Live, RestFailure> {
     let config = rest.config(&wanted.url, &wanted.name).await?;
     let info = match config {

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 
 pub(super) const KEY: &str = "vltava.dev/object";
 
-/// Adds the mark to a connector's configuration.
 pub(super) fn put(
     config: &mut BTreeMap<String, String>,
     namespace: &str,

@@ -8,7 +8,6 @@ use super::compare::differs;
 use super::validate::Wanted;
 use crate::connect_rest::ConnectorInfo;
 
-/// A connector's live state.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Live {
     /// `None` if there is no connector of that name.
@@ -17,7 +16,6 @@ pub(crate) struct Live {
     pub(crate) info: Option<ConnectorInfo>,
 }
 
-/// A change to send to Connect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Change {
     Create,

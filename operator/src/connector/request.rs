@@ -21,7 +21,6 @@ const MAX_EARLIER: usize = 16;
 
 type Annotations = BTreeMap<String, String>;
 
-/// The type of an annotation request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     ResetOffsets,
@@ -29,7 +28,6 @@ pub(super) enum Kind {
     Restart,
 }
 
-/// A call to the workers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Call {
     ResetOffsets,

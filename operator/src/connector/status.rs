@@ -13,11 +13,9 @@ use crate::verdict::Verdict;
 
 /// Shorter secrets are not redacted, since they would match ordinary text.
 const MIN_SECRET_CHARS: usize = 3;
-/// Longest trace in the status, in characters.
 const MAX_TRACE_CHARS: usize = 400;
 /// Trace prefix of a failure that the worker will retry.
 const TRYING_AGAIN: &str = "trying again: ";
-/// Maximum number of tasks listed in the status.
 const MAX_TASKS: usize = 100;
 
 pub(crate) fn status(wanted: &Wanted, live: &Live) -> (Verdict, ConnectorStatus) {

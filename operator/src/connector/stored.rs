@@ -13,7 +13,6 @@ use serde_json::json;
 use crate::api::{self, ApiFailure};
 use crate::context::Context;
 
-/// A Connector's stored status details.
 #[derive(Debug)]
 pub(super) struct Stored {
     pub(super) annotations: BTreeMap<String, String>,

@@ -18,7 +18,6 @@ use crate::{api, connect};
 #[derive(Clone, Debug)]
 pub(crate) struct Wanted {
     pub(crate) name: String,
-    /// The REST API's URL.
     pub(crate) url: String,
     /// Includes the class, name, task count and mark.
     pub(crate) config: BTreeMap<String, String>,

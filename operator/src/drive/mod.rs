@@ -39,7 +39,6 @@ const UNREACHABLE: Duration = Duration::from_secs(5);
 /// Number of consecutive failures before they are reported in the status.
 const FAILURES_TO_TELL: u32 = 3;
 
-/// A kind that the operator reconciles.
 pub(crate) trait Reconciled: Namespaced + Send + Sync + 'static {
     type Status: Clone + PartialEq + Default + Serialize + Send + Sync;
     const KIND: &'static str;
@@ -58,7 +57,6 @@ pub(crate) trait Reconciled: Namespaced + Send + Sync + 'static {
     ) -> impl Future<Output = Result<Outcome<Self::Status>, ApiFailure>> + Send;
 }
 
-/// The result of a reconcile.
 #[derive(Debug)]
 pub(crate) enum Outcome<S> {
     /// The status to write and the requeue delay.
@@ -99,7 +97,6 @@ macro_rules! reconciled {
 }
 pub(crate) use reconciled;
 
-/// Runs a controller until it is told to stop.
 pub(crate) async fn run<K: Reconciled>(
     controller: Controller<Guarded<K>>,
     ctx: Arc<Context>,
@@ -145,7 +142,6 @@ async fn follow<K: Reconciled, T>(
     }
 }
 
-/// Reconciles one object.
 async fn one<K: Reconciled>(guard: &Guarded<K>, ctx: &Context) -> Result<Action, ApiFailure> {
     let began = Instant::now();
     if !ctx.tenure.holds().await? {
@@ -270,7 +266,6 @@ fn turned(before: &[Condition], now: &[Condition]) -> bool {
     ready(before) != ready(now)
 }
 
-/// Publishes a verdict as an Event of the object.
 pub(crate) async fn publish<K: Reconciled>(object: &K, ctx: &Context, verdict: &Verdict) {
     let type_ = if matches!(verdict, Verdict::Stalled(..)) {
         EventType::Warning

@@ -25,7 +25,6 @@ const RULING: Duration = Duration::from_secs(8);
 /// Maximum steps per decision. The plan needs four.
 const MAX_STEPS: usize = 8;
 
-/// The eviction handler's dependencies.
 pub(crate) struct Judge {
     pub(crate) client: Client,
     pub(crate) http: reqwest::Client,
@@ -34,7 +33,6 @@ pub(crate) struct Judge {
 }
 
 impl Judge {
-    /// Handles an eviction admission request.
     pub(crate) async fn answer(&self, request: &Request) -> Value {
         let Some(eviction) = review::eviction(request) else { return request.allow(&[]) };
         let ruling = self.rule(&eviction).await;

@@ -3,7 +3,6 @@
 use super::candidate::Candidate;
 use crate::safety::{RestartAnswer, SafetyFailure};
 
-/// An eviction decision.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Ruling {
     Allow,
@@ -30,7 +29,6 @@ pub(crate) struct Known {
     pub(crate) granted: bool,
 }
 
-/// The next step of a decision.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
     /// Run the safety check.

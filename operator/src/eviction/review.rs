@@ -8,7 +8,6 @@ use crate::webhook::Request;
 /// Eviction clients retry this status, as for a PodDisruptionBudget.
 const TOO_MANY_REQUESTS: (u16, &str) = (429, "TooManyRequests");
 
-/// An eviction request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Eviction {
     pub(crate) namespace: String,

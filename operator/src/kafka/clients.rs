@@ -124,7 +124,6 @@ impl KafkaClients {
         self.https(address).filter(|_| is_tls)
     }
 
-    /// Sets the client for a cluster.
     #[cfg(test)]
     pub(crate) fn put(&self, address: &str, client: Client) {
         let entry =

@@ -10,7 +10,6 @@ use crate::pki::authority::{Authority, IssueError, Issued, Subject};
 /// The name of the operator's principal. No User can have it.
 pub(crate) const OPERATOR_NAME: &str = "vltava:operator";
 
-/// An error creating the operator's credentials.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum LoginError {
     #[error(transparent)]

@@ -16,7 +16,6 @@ const SLACK: SignedDuration = SignedDuration::from_hours(24);
 const MAX_AUTHORITIES: usize = 2;
 const END: &str = "-----END CERTIFICATE-----\n";
 
-/// A failure to generate a certificate.
 #[derive(Debug, thiserror::Error)]
 #[error("failed to create a certificate for {host}")]
 pub(crate) struct CertificateError {
@@ -49,7 +48,6 @@ impl Material {
         Ok(Self { authorities: authority + &old, certificate, key, not_after })
     }
 
-    /// Returns whether renewal is due.
     pub(crate) fn is_due(&self, now: Timestamp) -> bool {
         self.not_after.duration_since(now) < RENEW_BEFORE
     }

@@ -16,7 +16,6 @@ const KEY: &str = "tls.key";
 /// Records the expiry time, to avoid parsing the certificate.
 const NOT_AFTER: &str = "vltava.dev/not-after";
 
-/// Reads the certificate, if there is one.
 pub(crate) async fn read(
     client: &Client,
     namespace: &str,

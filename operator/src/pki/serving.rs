@@ -13,10 +13,8 @@ use tokio_rustls::server::TlsStream;
 
 use super::Material;
 
-/// An unusable certificate.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ServingError {
-    /// The PEM is invalid.
     #[error("failed to read the certificate or its key")]
     Pem(#[from] rustls::pki_types::pem::Error),
     /// The certificate and key do not match.
@@ -46,7 +44,6 @@ impl Serving {
         Ok(())
     }
 
-    /// Whether there is a certificate.
     pub(crate) fn is_set(&self) -> bool {
         self.lock().is_some()
     }

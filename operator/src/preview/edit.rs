@@ -7,7 +7,6 @@ use serde_json::Value;
 
 use crate::webhook::Request;
 
-/// An edit of a Cluster.
 #[derive(Debug)]
 pub(super) struct Edit {
     /// The object after the edit.

@@ -13,17 +13,14 @@ use crate::cluster;
 use crate::kafka::KafkaClients;
 use crate::webhook::Request;
 
-/// The preview handler's dependencies.
 pub(crate) struct Previewer {
     pub(crate) client: Client,
     pub(crate) http: reqwest::Client,
     pub(crate) kafka: KafkaClients,
-    /// The default broker image.
     pub(crate) default_image: String,
 }
 
 impl Previewer {
-    /// Handles an edit admission request.
     pub(crate) async fn answer(&self, request: &Request) -> Value {
         let Some(edit) = edit::edit(request) else { return request.allow(&[]) };
         let with = (&self.client, &self.http, &self.kafka);

@@ -25,7 +25,6 @@ pub(crate) struct Situation {
     pub(crate) owes_note: bool,
 }
 
-/// The next step of a rebalance.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Step {
     /// Request a proposal.
@@ -130,7 +129,6 @@ pub(crate) fn begun(
     (RebalanceStatus { phase, limit_before, ..status }, verdict)
 }
 
-/// Returns whether all moves have finished.
 pub(crate) fn is_done(moves: &MovesAnswer) -> bool {
     moves.planned == 0 && moves.moving == 0
 }

@@ -20,7 +20,6 @@ pub(crate) struct RestartAnswer {
     pub(crate) controller: Option<i32>,
 }
 
-/// An obstacle to stopping brokers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Obstacle {
@@ -119,7 +118,6 @@ pub(crate) struct ProposalAnswer {
     pub(crate) notes: Vec<String>,
 }
 
-/// A partition that would be moved.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub(crate) struct ProposedMoveAnswer {

@@ -37,7 +37,6 @@ pub(crate) enum Question {
     Recovery(i32),
 }
 
-/// The response to a query.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Answer {
     Restart(RestartAnswer),
@@ -84,14 +83,12 @@ pub(crate) enum Order {
     Unregister(i32),
 }
 
-/// The result of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Done {
     Moves(MovesAnswer),
     Done,
 }
 
-/// A failed query or command.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum SafetyFailure {
     /// The active controller rejected the request for now.
@@ -117,7 +114,6 @@ impl SafetyFailure {
 
 /// Access to the brokers, abstracted for tests.
 pub(crate) trait Brokers {
-    /// Runs a query.
     fn ask(
         &self,
         question: &Question,
@@ -127,7 +123,6 @@ pub(crate) trait Brokers {
     fn are_strict(&self) -> bool {
         false
     }
-    /// Sends a command.
     fn order(&self, order: &Order) -> impl Future<Output = Result<Done, SafetyFailure>> + Send;
 }
 

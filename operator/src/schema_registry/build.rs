@@ -17,7 +17,6 @@ use crate::workload::{self, PodPlan, Probes, StatefulSetPlan};
 const GRACE_S: i64 = 30;
 const PORTS: [(&str, i32); 1] = [("rest", PORT as i32)];
 
-/// A registry's child objects.
 #[derive(Debug)]
 pub(super) struct Children {
     pub(super) account: ServiceAccount,

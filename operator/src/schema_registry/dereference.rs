@@ -11,7 +11,6 @@ use crate::context::Context;
 use crate::references::ClusterFound;
 use crate::user::worker::{Found, Kind};
 
-/// The live state.
 #[derive(Debug)]
 pub(super) struct Live {
     pub(super) cluster: Option<ClusterFound>,

@@ -13,7 +13,6 @@ pub(crate) fn common(registry: &str) -> String {
     service_name(registry)
 }
 
-/// Pod of one instance.
 pub(super) fn pod(registry: &str, ordinal: i32) -> String {
     format!("{}-{ordinal}", common(registry))
 }

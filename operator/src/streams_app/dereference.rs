@@ -12,7 +12,6 @@ use crate::kafka::KafkaFailure;
 use crate::references::ClusterFound;
 use crate::user::worker::{Found, Kind};
 
-/// The live state.
 #[derive(Debug, Default)]
 pub(crate) struct Live {
     pub(crate) cluster: Option<ClusterFound>,

@@ -27,12 +27,10 @@ pub(crate) fn query(app: &str) -> String {
     format!("{app}-query")
 }
 
-/// Pod of one worker.
 pub(crate) fn pod(app: &str, ordinal: i32) -> String {
     format!("{}-{ordinal}", common(app))
 }
 
-/// URL of one worker's status endpoint.
 pub(crate) fn status_url(app: &str, ordinal: i32, namespace: &str) -> String {
     format!("http://{}.{}.{namespace}.svc:{ADMIN_PORT}/status", pod(app, ordinal), common(app))
 }

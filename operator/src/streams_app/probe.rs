@@ -10,7 +10,6 @@ use super::names;
 use super::validate::Wanted;
 use crate::context::Context;
 
-/// Maximum concurrent status requests.
 const CONCURRENCY: usize = 16;
 
 /// The relevant fields of a worker's `GET /status`.

@@ -16,7 +16,6 @@ fn program(cluster: &Cluster, command: &str) -> Command {
     program
 }
 
-/// Polls until the response contains `text`.
 async fn wait_for_answer(url: &str, text: &str) {
     let client = transport::http::plain().build().unwrap();
     loop {

@@ -156,7 +156,6 @@ impl Cluster {
     }
 }
 
-/// Waits until the worker's status matches the predicate.
 pub(crate) async fn wait_for(
     worker: &WorkerHandle,
     wanted: impl Fn(&WorkerStatus) -> bool,

@@ -335,7 +335,7 @@ async fn reads_recreated_topic_from_beginning() {
     worker.caught_up().await.unwrap();
     cluster.admin.delete_topics(&["lines".to_owned()]).await.unwrap();
     cluster.create(&[("lines", 1)]).await;
-    // Fewer than before, and more.
+    // Cover both fewer and more records than before.
     cluster.produce_lines(&["f", "g"]).await;
     let read = |status: &streams::WorkerStatus| status.processed >= 2 * (5 + 2);
     let status = wait_for(&worker, read).await;

@@ -134,9 +134,9 @@ impl Generator {
         Windows { kind, size, advance, grace: self.rng.u64(..10).saturating_sub(2) }
     }
 
-    /// Where a window has expired in the store and is still open for the slower stream, Kafka
-    /// forwards an aggregate of that stream's record alone, and we drop the record. So no tumbling
-    /// or hopping window of a cogroup closes.
+    /// Tumbling and hopping cogroup windows never close here, to avoid a known difference. If a
+    /// window has expired in the store but is still open for the slower stream, Kafka forwards an
+    /// aggregate of that record alone, whereas Vltava drops the record.
     fn cogroup_windows(&mut self) -> Windows {
         let mut windows = self.windows();
         if matches!(windows.kind, WindowKind::Tumbling | WindowKind::Hopping) {

@@ -37,7 +37,6 @@ pub(crate) fn counter(address: &str, name: &str) -> Result<u64> {
     Ok(value.trim().parse()?)
 }
 
-/// Sends a request and returns the status and body.
 pub(crate) fn request(
     address: &str,
     method: &str,

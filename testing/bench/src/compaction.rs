@@ -35,7 +35,6 @@ pub(crate) fn plan() -> Plan {
     Plan { settings, ..Plan::single() }
 }
 
-/// Fills and compacts a topic, adding the results to `figures`.
 pub(crate) fn measure(
     cluster: &Cluster,
     tools: &Tools,

@@ -43,7 +43,6 @@ impl Crowd {
         timeout(TIMEOUT, connected).await.context("a new connection got no answer")?
     }
 
-    /// Opens `count` connections.
     pub(crate) async fn open(&self, count: usize) -> Result<Vec<Stream>> {
         let mut tasks = JoinSet::new();
         for first in 0..AT_ONCE {

@@ -15,7 +15,6 @@ const LOAD: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/drivers/Load.java");
 /// Produces the rows of a table.
 const ROWS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/drivers/Rows.java");
 
-/// Where the tools' jars are.
 #[derive(Debug)]
 pub(crate) struct Tools {
     class_path: String,
@@ -37,7 +36,6 @@ pub(crate) struct Cost {
     pub(crate) is_complete: bool,
 }
 
-/// A tool running in the background.
 #[derive(Debug)]
 pub(crate) struct Running {
     class: &'static str,
@@ -76,7 +74,6 @@ impl Tools {
         command
     }
 
-    /// Starts one of the tools.
     pub(crate) fn start(&self, class: &'static str, arguments: &[String]) -> Result<Running> {
         let child = Command::new("java")
             .args(["-Xmx512m", "-cp", &self.class_path, class])

@@ -30,12 +30,10 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// A version of DescribeQuorum that both serve.
 const DESCRIBE_QUORUM_VERSION: i16 = 2;
 
-/// Which broker is killed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Victim {
     /// One that does not lead the metadata quorum.
     Broker,
-    /// The active controller.
     Controller,
 }
 
@@ -48,7 +46,6 @@ impl Victim {
     }
 }
 
-/// Three brokers with the settings above.
 pub(crate) fn plan() -> Plan {
     let mut plan = Plan::three();
     plan.settings.push(("broker.heartbeat.interval.ms", HEARTBEAT_MS.to_string()));
@@ -94,7 +91,6 @@ pub(crate) fn measure(
     Ok(())
 }
 
-/// The node that leads the metadata quorum.
 fn controller(cluster: &Cluster) -> Result<i32> {
     let request = DescribeQuorumRequest {
         topics: vec![TopicData {

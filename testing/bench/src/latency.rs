@@ -20,8 +20,8 @@ const SATURATION_RECORDS: u64 = 1_000_000;
 /// How long the half rate is held.
 const LOAD_SECONDS: u64 = 50;
 const MIN_LOAD_SECONDS: u64 = 15;
-/// Records that are timed from end to end. The tool has no warm-up: its first hundred or two are
-/// timed while its JVM compiles them, and must be well below one in a hundred.
+/// Number of end-to-end probes. The tool has no warm-up, so the first 100 to 200 include JIT
+/// compilation and must stay well below 1% of the total.
 const PROBES: u64 = 10_000;
 const MIN_PROBES: u64 = 500;
 /// Time for the background producer to start and warm up.

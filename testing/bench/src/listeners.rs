@@ -12,7 +12,6 @@ use crate::server::{Listener, Plan, free_ports};
 pub(crate) const VERSION: &str = "TLSv1.3";
 pub(crate) const CIPHER: &str = "TLS_AES_128_GCM_SHA256";
 pub(crate) const MECHANISM: &str = "SCRAM-SHA-512";
-/// Password shared by all users.
 pub(crate) const PASSWORD: &str = "password-of-the-benchmark";
 const SCRAM_MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule";
 

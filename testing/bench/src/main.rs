@@ -218,7 +218,7 @@ impl Bench {
             }),
             Part::Secure => self.secure(subject, number),
             Part::Connections => self.connections(subject, number),
-            // Kafka's side of it is what its tool proposes for our brokers.
+            // The Kafka baseline is its tool's proposal for the Vltava brokers.
             Part::Move if number > 0 => Ok(()),
             Part::Move => self.moves(),
             Part::Connect => self.connect(number),

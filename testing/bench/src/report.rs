@@ -7,7 +7,6 @@ use crate::page::Section;
 use crate::results::Results;
 use crate::rows::PARTITIONS;
 
-/// Everything that was measured.
 #[derive(Debug)]
 pub(crate) struct Report {
     /// Command-line options that set the workload size.
@@ -23,7 +22,6 @@ pub(crate) struct Report {
     pub(crate) connections: Figures,
     pub(crate) moves: Figures,
     pub(crate) compaction: Figures,
-    /// MB that are compacted.
     pub(crate) compact_mb: u64,
     pub(crate) connect: Figures,
     /// Lines that a connector copies.

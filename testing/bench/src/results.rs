@@ -11,7 +11,7 @@ use crate::stats::ratios;
 #[derive(Debug)]
 pub(crate) struct Results {
     rows: Vec<Row>,
-    /// The floor's come last.
+    /// The floor's costs come last.
     costs: Vec<[Vec<Cost>; SUBJECTS + 1]>,
     memory: Figures,
 }

@@ -1,6 +1,5 @@
 //! Benchmark workloads.
 
-/// The client workload of a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Load {
     /// `ProducerPerformance` with these settings, limited to `throughput` records per second (−1
@@ -13,7 +12,6 @@ pub(crate) enum Load {
     Consume { written_by: &'static str, isolation: &'static str },
 }
 
-/// One row of the table.
 #[derive(Debug, Clone)]
 pub(crate) struct Row {
     pub(crate) name: &'static str,

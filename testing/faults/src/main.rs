@@ -55,7 +55,7 @@ struct Cli {
 enum Command {
     /// Run scenarios
     Run(Options),
-    /// The names of all scenarios
+    /// List all scenarios
     List,
     /// Query a broker (used internally, inside a network namespace)
     #[command(hide = true)]
@@ -80,7 +80,7 @@ struct Options {
     /// Class path of Kafka's clients
     #[arg(long)]
     kafka_classpath: String,
-    /// A Python that has confluent-kafka
+    /// Python interpreter with confluent-kafka installed
     #[arg(long)]
     python: PathBuf,
     /// Directory for broker data and logs; removed for successful runs
@@ -92,7 +92,7 @@ struct Options {
     /// Scenario set
     #[arg(long, value_enum, default_value_t = Set::Long)]
     set: Set,
-    /// Brokers of the cluster; may be given several times
+    /// Number of brokers (repeatable)
     #[arg(long, default_value = "3")]
     brokers: Vec<usize>,
     /// Seed for choosing fault targets
@@ -175,7 +175,7 @@ fn run_all(options: &Options) -> Result<()> {
     Ok(())
 }
 
-/// Absolute, because brokers are started from elsewhere.
+/// Returns an absolute path, because brokers start in another directory.
 fn binary(path: &Path) -> Result<PathBuf> {
     path.canonicalize()
         .with_context(|| format!("{} is missing: `cargo build -p vltava`", path.display()))

@@ -14,7 +14,6 @@ pub(crate) const LOGIN_PORT: u16 = 9094;
 pub(crate) const ADMIN_PORT: u16 = 9644;
 const WIRE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/drivers/wire.py");
 
-/// The address of a broker.
 pub(crate) fn broker_address(id: usize) -> String {
     format!("10.77.0.{}", id + 1)
 }
@@ -93,7 +92,6 @@ impl Network {
         inside(&self.broker(id))
     }
 
-    /// A command inside the clients' namespace.
     pub(crate) fn in_clients(&self) -> Command {
         inside(&self.clients())
     }
@@ -211,7 +209,7 @@ fn inside(name: &str) -> Command {
 }
 
 fn rules(deaf_to: &[usize], mute_to: &[usize]) -> String {
-    // Made first, so that deleting it never fails.
+    // Create the table first so that deleting it never fails.
     let mut rules = String::from("table inet faults\ndelete table inet faults\n");
     let chain = |rules: &mut String, hook: &str, field: &str, ids: &[usize]| {
         if ids.is_empty() {

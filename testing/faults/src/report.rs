@@ -1,4 +1,4 @@
-//! The page that the runs write: `docs/concepts/failure-modes.md`.
+//! Generates `docs/concepts/failure-modes.md`.
 
 use std::fmt::Write as _;
 
@@ -104,7 +104,6 @@ fn seconds(nanoseconds: u64) -> String {
     format!("{:.1} s", nanoseconds as f64 / 1e9)
 }
 
-/// The whole page.
 pub(crate) fn markdown(rows: &[Row], seed: u64) -> String {
     let mut text = String::from(
         "# Failure modes\n\n<!-- Written by `cargo xtask faults --out \
@@ -186,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scenario_is_good_when_clean_and_a_control_when_broken() {
+    fn scenario_passes_when_clean_and_control_when_violated() {
         let (clean, broken) = ("T\t0\t0\t1\n", "T\t0\t0\t1\nK\t0\t0\t0\t2000000001\n");
         let scenario = scenario::all()[0];
         assert!(row(scenario, clean).is_good());
@@ -205,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn the_page_has_a_line_with_figures_for_each_run_and_a_story_for_each_scenario() {
+    fn page_has_row_per_run_and_description_per_scenario() {
         let scenario = scenario::all()[0];
         let lines = "T\t0\t0\t1\nK\t0\t0\t0\t2000000001\nF\t1\t0\tX\t2000000002\n";
         let failed = Row { scenario, brokers: 1, outcome: Err("no\nway".into()) };

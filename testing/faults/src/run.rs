@@ -18,17 +18,17 @@ const CALM: u64 = 3;
 #[derive(Debug)]
 pub(crate) struct Setup {
     pub(crate) subject: Subject,
-    /// An earlier release of it.
+    /// An earlier release of the subject.
     pub(crate) older: Option<Subject>,
     pub(crate) drivers: Drivers,
     pub(crate) brokers: usize,
     pub(crate) seed: u64,
 }
 
-/// A run under way, as the scenarios see it.
+/// The context passed to a running scenario.
 #[derive(Debug)]
 pub(crate) struct Run {
-    // Dropped before the cluster: clients end before the namespaces that they live in.
+    // Dropped before the cluster, so that clients exit before their namespaces are removed.
     load: Load,
     pub(crate) cluster: Cluster,
     pub(crate) random: fastrand::Rng,
@@ -95,17 +95,17 @@ impl Run {
         self.load.check_alive()
     }
 
-    /// Begins the transactions of a load that has had none so far.
+    /// Adds transactional clients to a workload started without them.
     pub(crate) fn start_transactions(&mut self) -> Result<()> {
         self.load.start_transactions(&self.cluster, Care::Full)
     }
 
-    /// Starts a client that grants and revokes rights.
     pub(crate) fn start_rights(&mut self) -> Result<()> {
         self.load.start_rights(&self.cluster)
     }
 
-    /// Ends that client, which then compares what each broker has with what was acknowledged.
+    /// Stops the permissions client, which then checks each broker against the acknowledged
+    /// changes.
     pub(crate) fn check_rights(&mut self) {
         match self.load.check_rights() {
             Ok(summary) => self.note(summary),
@@ -118,7 +118,7 @@ impl Run {
         self.load.read_copies(&self.cluster).map(drop)
     }
 
-    /// The leader of any partition.
+    /// Returns the leader of a random partition.
     pub(crate) fn a_leader(&mut self) -> Result<usize> {
         let partition = self.random.usize(..usize::try_from(PARTITIONS)?);
         self.cluster.leader(partition)
@@ -132,7 +132,6 @@ impl Run {
         all
     }
 
-    /// All brokers but these.
     pub(crate) fn others(&self, these: &[usize]) -> Vec<usize> {
         (0..self.cluster.size()).filter(|id| !these.contains(id)).collect()
     }

@@ -1,10 +1,10 @@
 //! [`MachineClock`]: a machine's own idea of time.
 
-/// A clock that runs a little fast or slow, and can be set.
+/// A clock that drifts and can be set.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MachineClock {
     offset_ms: i64,
-    /// How much faster it runs, in thousandths.
+    /// Drift in parts per thousand.
     drift: i64,
 }
 

@@ -86,7 +86,7 @@ impl<W> Coordinator<W> {
         Self::with_configs(shard, settings, Default::default(), Arc::new(NoTopics))
     }
 
-    /// As [`Coordinator::with_consumers`], with the configs of streams groups too.
+    /// Creates a coordinator with the configs of consumer and streams groups.
     pub fn with_configs(
         shard: Shard<W>,
         settings: GroupSettings,

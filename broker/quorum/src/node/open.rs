@@ -57,7 +57,7 @@ impl QuorumNode {
         Self::open_as(Founding::Allowed, config, schema, disk, dir, now_ms, Limits::default())
     }
 
-    /// Like [`QuorumNode::open_with`], specifying whether the replica may bootstrap a cluster.
+    /// Like [`QuorumNode::open`], specifying whether the replica may bootstrap a cluster.
     ///
     /// # Errors
     /// As [`QuorumNode::open`].

@@ -41,6 +41,11 @@ fn yaml_samples_load() {
     let samples: Vec<_> = blocks.iter().filter_map(|block| block.strip_prefix("yaml\n")).collect();
     assert!(!samples.is_empty());
     for sample in samples {
+        if sample.contains("kind: Rebalance") {
+            // Only the operator supports this kind.
+            serde_saphyr::from_str::<crds::Rebalance>(sample).unwrap();
+            continue;
+        }
         let head = |kind| format!("{HEAD}kind: {kind}\nmetadata: {{name: sample}}\n");
         let in_spec = |kind| {
             format!(

@@ -22,8 +22,9 @@ const REQUEST_RECORDS: usize = 100;
 #[derive(Debug, Default)]
 pub(crate) struct NewPartitions {
     unchecked: BTreeSet<TopicPartition>,
-    /// One was checked since the last flush. Until it has a committed offset, the next task would
-    /// compare its records with their own documents, which an ingest pipeline may have changed.
+    /// Whether a partition was checked since the last flush. Until it has a committed offset, the
+    /// next task would compare its records with their own documents, which an ingest pipeline may
+    /// have changed.
     pub(crate) wants_commit: bool,
 }
 

@@ -8,9 +8,9 @@ use crate::http::Servers;
 use crate::indexes::succeeded;
 use crate::settings::{TIMESTAMP, Template};
 
-/// As Aiven's connector has it: above the servers' own templates.
+/// Matches Aiven's connector, and outranks the servers' built-in templates.
 const PRIORITY: u32 = 200;
-/// In the metadata of the templates that the connector may change.
+/// Metadata marker of the templates that the connector may change.
 const CREATOR: &str = "vltava";
 
 /// Servers can return other fields, but reject them as input.

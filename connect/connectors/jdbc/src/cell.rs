@@ -29,7 +29,7 @@ pub(crate) struct Column {
     pub(crate) name: String,
     pub(crate) type_: SqlType,
     pub(crate) nullable: bool,
-    /// Whether the database numbers it: serial, identity or `AUTO_INCREMENT`.
+    /// Whether the database generates the value: serial, identity or `AUTO_INCREMENT`.
     pub(crate) numbered: bool,
 }
 

@@ -198,7 +198,6 @@ impl TextReader {
         self.searched = 0;
     }
 
-    /// The next complete line in the buffer.
     fn take_line(&mut self) -> Result<Option<Line>, ReadError> {
         loop {
             match self.format.line_end(&self.buffer, self.searched) {
@@ -243,7 +242,6 @@ impl TextReader {
         Ok((!is_ending).then_some(line))
     }
 
-    /// The text of the line that begins at the position.
     fn decode(&mut self, bytes: Bytes) -> Result<Str, ReadError> {
         if let Some(text) = self.format.decode(bytes.clone()) {
             return Ok(text);
@@ -291,7 +289,6 @@ impl TextReader {
         Ok(format!("line {}", self.line_number()?))
     }
 
-    /// The number of the line that begins at the position.
     fn line_number(&self) -> Result<u64, ReadError> {
         let Some(file) = &self.file else { return Ok(1) };
         let before = lines_before(file, self.format, self.position).map_err(|e| self.io(e))?;

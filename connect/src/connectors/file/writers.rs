@@ -16,7 +16,7 @@ pub(super) struct Writer {
 }
 
 impl Writer {
-    /// Blocks.
+    /// May block.
     pub(super) fn new(connector: Arc<str>, file: &Path) -> Writer {
         Writer { connector, file: file.canonicalize().unwrap_or_else(|_| file.to_owned()) }
     }

@@ -16,7 +16,6 @@ const PAYLOAD: &str = "payload";
 /// parser's depth limit.
 const MAX_BRACKETS: usize = 100;
 
-/// Writes and reads the envelopes of one converter.
 #[derive(Debug, Default)]
 pub(super) struct Envelopes {
     /// The last schema that was written, with the text before the payload.
@@ -24,7 +23,6 @@ pub(super) struct Envelopes {
     read: Mutex<Option<LastRead>>,
 }
 
-/// The last schema that was read.
 #[derive(Debug)]
 struct LastRead {
     json: Json,

@@ -14,7 +14,6 @@ use crate::herder::service::Started;
 
 /// How long a request waits for a rebalance to end.
 pub(crate) const REBALANCE_WAIT: Duration = Duration::from_secs(10);
-/// Delay before retrying a connection to the leader.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_ANSWER_BYTES: usize = 8 << 20;
@@ -28,7 +27,6 @@ pub(crate) enum Forward {
     Never,
 }
 
-/// A request of the REST API.
 #[derive(Debug)]
 pub(crate) struct Request {
     method: Method,
@@ -53,7 +51,6 @@ impl Request {
     }
 }
 
-/// `/connectors/{name}`, followed by `rest`.
 pub(crate) fn connector_path(name: &str, rest: &str) -> String {
     let escape = |byte: u8| match byte {
         b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' => {
@@ -75,7 +72,6 @@ pub(crate) fn interrupted() -> HerderError {
     HerderError::Timeout(why.to_owned())
 }
 
-/// A client for other workers.
 #[derive(Debug)]
 pub(crate) struct Peers {
     pub(crate) keys: SessionKeys,

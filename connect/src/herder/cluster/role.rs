@@ -69,7 +69,6 @@ pub(crate) enum Leader {
     At(String),
 }
 
-/// A worker's current role in its group.
 #[derive(Clone, Debug)]
 pub(crate) struct Role {
     pub(crate) leader: Leader,

@@ -28,7 +28,6 @@ struct SessionKey {
     created_ms: i64,
 }
 
-/// The signature of a request's body.
 #[derive(Debug)]
 pub(crate) struct Signature {
     algorithm: String,

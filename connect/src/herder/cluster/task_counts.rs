@@ -54,7 +54,6 @@ impl TaskCounts {
         Arc::clone(locks.entry(name.to_owned()).or_default())
     }
 
-    /// Updates the counts from a config topic record.
     pub(crate) fn observe(&self, record: &LogRecord) {
         let key = record.key.as_deref().and_then(|key| std::str::from_utf8(key).ok());
         let key = key.unwrap_or_default();

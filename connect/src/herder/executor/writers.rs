@@ -1,4 +1,4 @@
-//! Writes the task configurations and the statuses that the machine has commanded.
+//! Writes the task configs and statuses that the state machine emits.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -18,7 +18,6 @@ pub struct Share {
     pub workers: Option<BTreeSet<String>>,
 }
 
-/// The generation in the statuses of a worker without a group.
 const GENERATION_WITHOUT_GROUP: i32 = 1;
 
 #[derive(Debug)]
@@ -54,7 +53,6 @@ impl Ownership {
         !matches!(self, Ownership::Share(Share { workers: None, .. }))
     }
 
-    /// Whether another worker is known to be out of the group.
     pub(super) fn has_left(&self, worker_id: &str) -> bool {
         match self {
             Ownership::Everything => true,

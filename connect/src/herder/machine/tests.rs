@@ -21,7 +21,6 @@ fn target(state: TargetState) -> Event {
 struct Worker {
     machine: Machine,
     log: Vec<String>,
-    /// Tasks whose start fails.
     broken: bool,
     statuses: BTreeMap<String, String>,
 }

@@ -9,7 +9,6 @@ use super::Offsets;
 use crate::api::{OffsetMap, canonical};
 use crate::kafka::LogRecord;
 
-/// The key and the value of an offset's record.
 pub(super) fn encode(
     connector: &str,
     partition: OffsetMap,

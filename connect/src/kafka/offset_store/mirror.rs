@@ -12,10 +12,8 @@ use super::{OffsetChange, OffsetStore};
 use crate::api::canonical;
 use crate::kafka::StoreError;
 
-/// Backoff before retrying a failed copy.
 const BACK_OFF: Duration = Duration::from_secs(1);
 
-/// Timeout for flushing pending copies.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The latest unmirrored offsets, keyed by canonical partition.
@@ -26,7 +24,6 @@ pub(super) struct Mirror {
     /// The worker's store.
     pub(super) store: OffsetStore,
     uncopied: Arc<Uncopied>,
-    /// Sent when `uncopied` has changed.
     changed: watch::Sender<()>,
     _copying: AbortOnDropHandle<()>,
 }

@@ -31,7 +31,6 @@ pub(super) struct Topic {
     _tail: std::sync::Arc<DropGuard>,
 }
 
-/// Poll timeout.
 const POLL: Duration = Duration::from_secs(1);
 
 const BACK_OFF: Duration = Duration::from_millis(500);

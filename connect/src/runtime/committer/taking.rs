@@ -9,7 +9,6 @@ use crate::runtime::acknowledgements::offsets_of;
 use crate::runtime::pending_offsets::Pending;
 use crate::runtime::sent_run::SentRun;
 
-/// The reason the committer stopped.
 pub(super) enum End {
     /// A write failed, and the error is not tolerated or was not caused by the record.
     Failed(ConnectError),

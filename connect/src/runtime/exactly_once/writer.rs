@@ -26,8 +26,8 @@ pub(super) struct TransactionWriter {
     pending: Pending,
     uncommitted: Option<Uncommitted>,
     is_open: bool,
-    /// Set while writing a poll or ending a transaction. If the loop exits then, nothing is
-    /// committed.
+    /// Set while writing a poll's records or ending a transaction. If the loop exits meanwhile,
+    /// nothing is committed.
     is_unfinished: bool,
     has_committed: bool,
 }

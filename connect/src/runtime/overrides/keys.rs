@@ -4,7 +4,6 @@ use client::{AutoOffsetReset, Compression, ConsumerConfig, Isolation, ProducerCo
 
 pub(super) const TRANSACTION_TIMEOUT_MS: &str = "transaction.timeout.ms";
 
-/// An error applying a client setting.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SettingError {
     #[error("this worker's {client} has no configuration {key}")]
@@ -44,7 +43,7 @@ pub(crate) fn set_producer(
         "max.block.ms" => number(key, value, &mut config.max_block_ms),
         "delivery.timeout.ms" => number(key, value, &mut config.delivery_timeout_ms),
         "max.in.flight.requests.per.connection" => number(key, value, &mut config.max_in_flight),
-        // It belongs to the transactions, not to `config`.
+        // This key configures transactions, so it is only validated here.
         TRANSACTION_TIMEOUT_MS => number(key, value, &mut 0u32),
         "compression.type" => {
             config.compression = match value {

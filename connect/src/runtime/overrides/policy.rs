@@ -20,7 +20,6 @@ pub(crate) fn allowed(worker: &Config) -> Result<Option<Vec<&str>>, ConfigProble
     }
 }
 
-/// The overrides of a connector that the worker does not allow.
 pub(crate) fn problems(worker: &Config, connector: &Config) -> Vec<ConfigProblem> {
     let allowed = match allowed(worker) {
         Ok(Some(allowed)) => allowed,

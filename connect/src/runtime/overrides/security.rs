@@ -10,7 +10,6 @@ use crate::config::{Config, ConfigProblem, with_prefix};
 /// Prefixes of the `ssl.*` keys that control server verification.
 const TRUST: [&str; 3] = ["ssl.truststore.", "ssl.ca.", "ssl.endpoint."];
 
-/// One of the clients of a task.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Role {
     /// Writes a source's records, and dead letters.

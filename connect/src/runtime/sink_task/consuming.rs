@@ -204,7 +204,7 @@ impl SinkLoop {
     ) -> Result<(), ConnectError> {
         at.supervision.check_ownership().await;
         at.supervision.progress.begin(Step::Put);
-        // Without records and offsets, the task has asked to be woken.
+        // No records and no offsets means that the task requested this wakeup.
         let is_called = !records.is_empty() || next.is_empty();
         let result = if is_called { self.task.put(&records).await } else { Ok(()) };
         at.is_commit_wanted |= is_called && self.task.wants_commit();

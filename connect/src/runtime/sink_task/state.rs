@@ -50,7 +50,6 @@ impl SinkState {
         }
     }
 
-    /// Those offsets that are not committed yet.
     pub(super) fn uncommitted(&self, offsets: &SinkOffsets) -> Vec<(TopicPartition, i64)> {
         let new = |(partition, offset): &(&TopicPartition, &i64)| {
             self.committed.get(*partition) != Some(*offset)

@@ -40,7 +40,6 @@ pub(in crate::runtime) trait Writer {
     fn take_committed(&mut self) -> bool;
 }
 
-/// A source task and its dependencies.
 pub(in crate::runtime) struct Polling {
     pub(in crate::runtime) task: Box<dyn SourceTask>,
     pub(in crate::runtime) config: Arc<Config>,

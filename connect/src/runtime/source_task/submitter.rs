@@ -26,7 +26,6 @@ pub(super) struct Submitter {
     errors: Arc<ErrorHandler>,
     supervision: Supervision,
     in_flight: InFlight,
-    /// Origins of the open run's records.
     origins: Vec<Origin>,
     /// Closed runs that the committer does not have yet.
     closed: VecDeque<SentRun>,
@@ -118,7 +117,7 @@ impl Submitter {
             let records = u32::try_from(records).unwrap_or(u32::MAX);
             let places = Arc::clone(&self.places).acquire_many_owned(records).await.ok();
             let slot = self.submit.reserve().await;
-            // A committer that has ended ends the loop, too.
+            // If the committer has exited, the loop ends too.
             if let (Some(mut run), Ok(slot)) = (self.closed.pop_front(), slot) {
                 run.places = places;
                 slot.send(run);

@@ -38,7 +38,6 @@ const IDLE_MS: u32 = 2000;
 pub(super) struct Setup<'a> {
     pub(super) shared: &'a Shared,
     pub(super) start: TaskLaunch,
-    /// The parsed connector configuration.
     pub(super) parsed: Parsed,
     pub(super) reporter: Reporter,
     pub(super) supervision: Supervision,
@@ -68,7 +67,6 @@ impl Setup<'_> {
         Ok((converters, Classes::new(self.connector_config(), worker, task_class)))
     }
 
-    /// Returns a client with the credentials configured for `role`.
     pub(super) fn client(&self, role: Role) -> Result<Client, ConnectError> {
         let (worker, connector) = (&self.shared.settings.properties, self.connector_config());
         // A worker with a different policy may have accepted the configuration.

@@ -35,7 +35,7 @@ fn of_sink(config: &Config) -> Vec<String> {
     Vec::from_iter((is_set(TOPICS) && is_set(TOPICS_REGEX)).then(|| TOPICS_REGEX.to_owned()))
 }
 
-/// A worker with exactly-once sources does not guess where offsets are, or when transactions end.
+/// With exactly-once support, the worker never guesses the offset topic or transaction boundary.
 fn of_source(worker: &WorkerSettings, config: &Config) -> Vec<String> {
     let may_be_ignored = |key: &String| match key.as_str() {
         DLQ_REPLICATION_FACTOR | DLQ_CONTEXT_HEADERS => true,

@@ -5,7 +5,8 @@ use std::pin::pin;
 use super::{BATCH, Running, SinkUnderTest, close, flush, holds, put_up_to, start};
 use crate::{PAUSE, in_time};
 
-/// Expects the system to hold exactly the records below `committed`. Returns the new such offset.
+/// Expects the system to hold exactly the records below `committed`. Returns the offset for which
+/// that holds afterwards.
 pub(super) async fn check(test: &dyn SinkUnderTest, committed: i64) -> i64 {
     let mut running = start(test, committed).await;
     goes_on_after_pauses(test, &mut running).await;

@@ -37,7 +37,6 @@ impl Run<'_> {
         self.open.end += count;
     }
 
-    /// Acknowledges the records and commits their offsets.
     async fn commit(&mut self, task: &mut dyn SourceTask, records: &[SourceRecord]) {
         acknowledge(task, records.len());
         records.iter().for_each(|record| self.offsets.take(record));

@@ -20,10 +20,8 @@ use tokio_util::sync::CancellationToken;
 
 use crate::support::{Platform, eventually};
 
-/// How long a task may take to end.
 const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(60);
 
-/// The name of the connector of all these tasks.
 pub(super) const NAME: &str = "a";
 
 /// A broker and the shared state of a worker with exactly-once sources.
@@ -132,7 +130,6 @@ impl Task {
         assert_eq!(self.ended().await, None);
     }
 
-    /// Kills the task.
     pub(super) async fn kill(self) {
         self.owner.has_lost_task.store(true, Ordering::Relaxed);
         self.stop().await;

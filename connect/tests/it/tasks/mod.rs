@@ -21,7 +21,6 @@ use client::{
 
 use crate::support::{Platform, eventually};
 
-/// A worker that has the plugins of these tests.
 async fn start(properties: &[(&str, &str)]) -> Platform {
     let mut platform = Platform::without_worker().await;
     let mut config = platform.worker_config();

@@ -77,7 +77,6 @@ impl Configured for Conversion {
 }
 
 impl Conversion {
-    /// Returns the output schema for `source`.
     pub(super) fn schema(&self, source: &Schema) -> Schema {
         if source.is_optional() { self.optional.clone() } else { self.required.clone() }
     }

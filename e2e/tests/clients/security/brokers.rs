@@ -34,7 +34,6 @@ pub(super) struct Settings<'a> {
     pub(super) listeners: &'a [(&'a str, &'a str)],
     /// The password of the super user `admin`.
     pub(super) password: &'a str,
-    /// Additional properties.
     pub(super) lines: String,
     /// The identity provider's JWKS URL.
     pub(super) jwks: &'a str,

@@ -15,7 +15,6 @@ use crate::java::Java;
 
 const TRIES: usize = 4;
 
-/// The outcome of an attempt.
 #[derive(Debug, Clone, Copy)]
 enum End {
     Served,

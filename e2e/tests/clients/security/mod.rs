@@ -8,5 +8,4 @@ mod rights;
 mod secrets;
 mod site;
 
-/// The directory of the test driver programs.
 const DRIVERS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/clients/security");

@@ -60,7 +60,6 @@ impl Group {
         }
     }
 
-    /// Appends `count` numbers for every source task.
     pub(super) fn append(&mut self, count: usize) -> Result<()> {
         let (first, last) = (self.lines, self.lines + count - 1);
         match &self.input {

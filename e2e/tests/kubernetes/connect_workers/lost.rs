@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::{CONNECTORS, WORKERS, written};
 
-/// The group waits 10 s for a silent worker. Kafka's would wait five minutes more.
+/// The group waits 10 s for an unresponsive worker. Kafka Connect would wait another five minutes.
 const MOVE_DEADLINE: Duration = Duration::from_secs(60);
 
 /// Simulates the loss of a pod with a task, and waits for failover. Its node must be cordoned.
@@ -35,8 +35,7 @@ pub(super) fn tasks_move_from(namespace: &Namespace, pod: &Value) -> Result<()> 
         lost.elapsed().as_secs_f64()
     );
 
-    // If the lost worker had the sink and had not committed, the successor has to read the line
-    // again.
+    // If the lost worker ran the sink and had not committed, its successor must reread the line.
     wait::until("the sink to have the line or its offset", MOVE_DEADLINE, || {
         if written(namespace) == 0 {
             let offsets = get(namespace, "connectors/out/offsets")?;

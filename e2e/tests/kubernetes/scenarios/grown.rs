@@ -71,13 +71,11 @@ fn one_broker_becomes_three_and_its_first_volume_is_replaced() -> Result<()> {
     })
 }
 
-/// Runs the command line in a broker's pod.
 fn vltava(scenario: &Scenario<'_>, pod: &str, arguments: &[&str]) -> Result<String> {
     let command = [&["exec", pod, "--", "/vltava"], arguments].concat();
     scenario.namespace.kubectl(&command, "")
 }
 
-/// The group's committed offsets, by topic and partition.
 fn committed(scenario: &Scenario<'_>) -> Result<String> {
     wait::until("the group's offsets", DEADLINE, || {
         let pod = scenario.brokers.pod_name(0);

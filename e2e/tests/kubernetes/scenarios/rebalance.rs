@@ -66,7 +66,6 @@ fn apply(scenario: &Scenario<'_>, approved: bool) -> Result<()> {
     scenario.namespace.apply(&yaml).map(drop)
 }
 
-/// How many moves the proposal has.
 fn proposed(scenario: &Scenario<'_>) -> Result<u64> {
     let object = wait::until("a proposal", DEADLINE, || {
         let object = scenario.namespace.object(OBJECT)?;

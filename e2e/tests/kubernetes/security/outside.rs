@@ -44,7 +44,6 @@ impl<'a> Outside<'a> {
         })
     }
 
-    /// The Cluster's `spec.listeners`.
     pub(super) fn listeners(&self) -> Value {
         let by_name = |name: &str, kind: &str, port: u16| {
             json!({

@@ -37,7 +37,6 @@ pub(super) fn yaml() -> Result<String> {
     Ok(std::fs::read_to_string(repository("examples/wordcount/app.yaml"))?)
 }
 
-/// Returns [`yaml`] with `old` replaced by `new`.
 pub(super) fn edited(old: &str, new: &str) -> Result<String> {
     let yaml = yaml()?;
     ensure!(yaml.contains(old), "examples/wordcount/app.yaml has no `{old}`");
@@ -73,7 +72,6 @@ pub(super) fn produce<'a>(
     at_broker(namespace, &["produce", "lines", "--key-separator", ":"], &lines).map(drop)
 }
 
-/// Waits until the last result of each word is its count.
 pub(super) fn wait_for_counts(namespace: &Namespace, expected: &Counts) -> Result<()> {
     let consume = "consume word-counts --from-beginning --exit --keys --value-format long";
     let consume: Vec<&str> = consume.split(' ').collect();

@@ -66,7 +66,8 @@ fn change(namespace: &Namespace) -> Result<()> {
         );
         anyhow::Ok(())
     };
-    // The new workers go to the other node, so that the drain leaves one of the two that stay.
+    // Schedule the new workers on the other node, so that one of the two remaining workers survives
+    // the drain.
     let first_node = Uncordon(node_of(namespace, 0)?);
     kubectl(["cordon", &first_node.0], "")?;
     step("scale 1 to 4", 4, &|| app::run_from_manual(namespace, "kubectl scale").map(drop))?;

@@ -9,9 +9,7 @@ use super::toll::Toll;
 use crate::cluster::plan::{bytes, listed};
 use crate::safety::ReplicasAnswer;
 
-/// Maximum warning length in characters.
 const MAX_CHARS: usize = 256;
-/// Maximum number of names in a list.
 const MAX_NAMES: usize = 4;
 
 /// Warns that the operator would not apply the edit.

@@ -32,7 +32,6 @@ const VOTERS_FLAG: &str = "--set=controller.quorum.voters=";
 /// The servers that a broker with an empty disk contacts.
 const SERVERS_FLAG: &str = "--set=controller.quorum.bootstrap.servers=";
 
-/// A cluster's identity.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Identity {
     pub(crate) cluster_id: String,
@@ -145,7 +144,6 @@ fn of_set(set: &StatefulSet) -> Option<Identity> {
     Some(Identity { cluster_id: cluster_id.to_owned(), voters, noted: Noted::default() })
 }
 
-/// Returns the broker IDs recorded in the ConfigMap.
 pub(crate) fn brokers(config_map: Option<&ConfigMap>) -> Vec<i32> {
     let identity = config_map.and_then(Identity::read);
     identity.map(|identity| identity.noted.brokers).unwrap_or_default()

@@ -13,19 +13,24 @@ pub(crate) enum Action {
     Create(Vec<i32>),
     /// Update StatefulSets, restarting their pods. Any subset of them may safely stop together.
     Replace(Vec<i32>),
-    /// Send a command to the brokers.
     Order(Order),
     /// Unregister a broker that is empty, then delete its StatefulSet.
     Retire(i32),
     /// Unregister a removed broker and optionally delete its volume.
-    Forget { id: i32, delete_volume: bool },
+    Forget {
+        id: i32,
+        delete_volume: bool,
+    },
     /// Delete a broker's volume and pod so that both are recreated, or only the pod if the volume
     /// is gone and has no UID. The flag discards the whole cluster and allows a new bootstrap.
-    Empty { id: i32, claim_uid: String, anew: bool },
+    Empty {
+        id: i32,
+        claim_uid: String,
+        anew: bool,
+    },
 }
 
 impl Action {
-    /// Returns the brokers that this action stops.
     pub(super) fn stops(&self) -> &[i32] {
         match self {
             Self::Replace(ids) => ids,

@@ -14,7 +14,6 @@ pub(super) fn give_up(situation: &Situation, broker: &Seen) -> String {
     format!("kubectl annotate --overwrite {object} {REPLACE_VOLUME}=force")
 }
 
-/// Formats a phrase for the partitions of these topics.
 pub(super) fn partitions_of(topics: &[String]) -> String {
     match topics {
         [] => "some partitions".to_owned(),

@@ -8,7 +8,6 @@ use crate::safety::{
     SafetyFailure,
 };
 
-/// Responses by query.
 #[derive(Debug, Default)]
 pub(crate) struct Answers {
     by_question: BTreeMap<Question, Result<Answer, SafetyFailure>>,

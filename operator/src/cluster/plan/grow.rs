@@ -73,7 +73,6 @@ pub(super) fn with(ids: &[i32], more: &[i32]) -> Vec<i32> {
     all
 }
 
-/// The difference.
 pub(super) fn without(ids: &[i32], fewer: &[i32]) -> Vec<i32> {
     ids.iter().copied().filter(|id| !fewer.contains(id)).collect()
 }

@@ -20,8 +20,8 @@
 //! The remaining steps run in order:
 //! 1. adjust the replication of internal topics: [`copies`];
 //! 2. restart outdated brokers, singly or in batches within a zone: [`roll`];
-//! 3. drain and remove surplus brokers, failing ones as soon as another step waits: [`shrink`];
-//!    restart any that received data while stopping: [`call_back`];
+//! 3. drain and remove surplus brokers, and do so early for one that is down if another step is
+//!    waiting: [`shrink`]; restart any that received data while stopping: [`call_back`];
 //! 4. move partitions to new brokers: [`grow::spread`];
 //! 5. remove surplus voters: [`voters::lose`];
 //! 6. raise feature levels: [`features`].
@@ -67,7 +67,6 @@ pub(crate) use seen::{OwnTopic, Seen, Situation};
 pub(crate) use volume::{Request, Volume};
 pub(crate) use voters::voter_count;
 
-/// The next step of the plan.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Step {
     /// Query the brokers first.
@@ -99,7 +98,6 @@ const REPAIRS: [fn(&Situation, &Answers) -> Concern; 9] = [
     refill::refill,
 ];
 
-/// Plans the next step.
 pub(crate) fn next(situation: &Situation, answers: &Answers) -> Step {
     let step = by_order(situation, answers);
     let is_waiting = matches!(step, Some(Step::Wait(_)));

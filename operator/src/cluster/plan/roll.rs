@@ -81,7 +81,6 @@ pub(super) fn roll(situation: &Situation, answers: &Answers) -> Concern {
     })
 }
 
-/// The decision for a restart candidate.
 enum Turn {
     /// Safe to restart, with a description of the impact.
     Go(String),

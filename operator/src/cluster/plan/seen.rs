@@ -98,7 +98,6 @@ pub(crate) struct Situation {
     pub(crate) first_voters: usize,
     /// The last recorded voters.
     pub(crate) voters: Vec<i32>,
-    /// The internal topics.
     pub(crate) own_topics: Vec<OwnTopic>,
     /// Whether to delete the volumes of removed brokers.
     pub(crate) delete_volumes: bool,

@@ -20,7 +20,6 @@ pub(super) fn reprieve(situation: &Situation) -> Concern {
     Some(act(Action::Order(Order::StopMoves(back)), Reason::ScalingUp, text))
 }
 
-/// Returns the next scale-down step.
 pub(super) fn shrink(situation: &Situation, answers: &Answers) -> Concern {
     let leaving = situation.leaving();
     let scaling = &situation.scaling;

@@ -1,6 +1,5 @@
 //! The observed state of a broker's volume.
 
-/// The claim of a broker's volume.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Volume {
     /// The claim's UID, which distinguishes claims with the same name.
@@ -9,13 +8,11 @@ pub(crate) struct Volume {
     /// neither does what was on it
     /// (<https://kubernetes.io/docs/reference/kubernetes-api/config-and-storage-resources/persistent-volume-claim-v1/>).
     pub(crate) lost: bool,
-    /// Whether the claim is being deleted.
     pub(crate) deleted: bool,
     /// The user's replacement request, if any.
     pub(crate) request: Option<Request>,
 }
 
-/// The kind of volume replacement requested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Request {
     /// Only if all its data is in sync elsewhere.

@@ -29,7 +29,6 @@ const KEY: &str = "runTimeConfigs";
 /// Broker timeout. Kept short, since the rest of the reconcile may be needed to repair them.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The record as it was last written.
 pub(super) fn read(live: &Live) -> Option<Record> {
     serde_json::from_str(live.identity.as_ref()?.data.as_ref()?.get(KEY)?).ok()
 }

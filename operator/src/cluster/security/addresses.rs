@@ -41,7 +41,6 @@ impl Address {
     }
 }
 
-/// The addresses that are known.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Addresses {
     /// Desired and still existing brokers.

@@ -22,7 +22,7 @@ use crate::labels::MANAGED_SELECTOR;
 use crate::verdict::Verdict;
 use crate::workload::{KAFKA_PORT, PodState, pod_state, set_state};
 
-/// The key of CreateAcls. Brokers that serve it have TLS and SASL too.
+/// API key of CreateAcls. Brokers that support it also support TLS and SASL.
 const CREATE_ACLS: i16 = 30;
 
 /// Returns the transition's status and whether a new stage was recorded, which ends the reconcile.

@@ -68,7 +68,6 @@ fn server_names(cluster: &Protected, live: &Live) -> BTreeSet<String> {
     all.into_iter().map(spelled).collect()
 }
 
-/// Returns the addresses of the brokers' nodes.
 pub(super) fn node_addresses(live: &Live) -> BTreeSet<String> {
     live.pods.iter().filter_map(|pod| pod.status.as_ref()?.host_ip.clone()).collect()
 }

@@ -48,9 +48,7 @@ use crate::labels::{RENEW_AUTHORITY, REPLACE_AUTHORITY};
 use crate::pki::authority::Requests;
 use crate::verdict::Verdict;
 
-/// Port of the listener `scram`.
 const SCRAM_PORT: i32 = 9093;
-/// Port of the listener `mtls`.
 const MTLS_PORT: i32 = 9094;
 /// The name of the brokers' principal. No User can have it.
 const BROKER_NAME: &str = "vltava:broker";

@@ -22,7 +22,6 @@ use crate::pki::authority::{
 };
 use crate::workload::KAFKA_PORT;
 
-/// Page size for listing Secrets.
 const PAGE: u32 = 200;
 
 pub(super) async fn progress(
@@ -30,7 +29,7 @@ pub(super) async fn progress(
     (cluster, live): (&Protected, &Live),
     authority: &Authority,
 ) -> Progress {
-    // A Secret in a namespace that has no grant must not be able to hold a replacement up.
+    // A Secret in an unauthorized namespace must not be able to block a CA replacement.
     let all = std::iter::once(&cluster.namespace).chain(&cluster.security.user_namespaces);
     let is_watched = |name: &&String| ctx.config.namespace.as_ref().is_none_or(|n| n == *name);
     let namespaces: Vec<&String> = all.filter(is_watched).collect();
@@ -77,7 +76,7 @@ fn is_behind(secret: &Secret, authority: &Authority) -> bool {
     }
 }
 
-/// Whether every broker with TLS accepts a certificate of the new authority; and, once that signs,
+/// Checks that every TLS broker accepts a certificate from the new CA and, once that CA is issuing,
 /// presents one.
 async fn brokers(cluster: &Protected, live: &Live, authority: &Authority) -> Result<(), String> {
     let (new, trusted) = match authority.phase() {

@@ -38,7 +38,6 @@ pub(super) async fn start_worker(api: &FakeApi, ctx: &Context, connect: &str) {
     one::<Connect>(&guard(api, connect), ctx).await.unwrap();
 }
 
-/// Reconciles the Connect.
 async fn look(api: &FakeApi, ctx: &Context) {
     one::<Connect>(&guard(api, "demo"), ctx).await.unwrap();
     let connect = api.get(&path::<Connect>("demo")).unwrap();

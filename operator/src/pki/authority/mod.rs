@@ -29,7 +29,6 @@ pub(crate) const HOLDER_CLUSTER: &str = "vltava.dev/authority";
 /// On such a Secret: the namespace of the Cluster.
 pub(crate) const HOLDER_NAMESPACE: &str = "vltava.dev/authority-namespace";
 
-/// The subject of a certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Subject {
     /// The name of its principal.
@@ -81,7 +80,6 @@ pub(crate) enum Phase {
 }
 
 impl Phase {
-    /// Returns the name shown in the status.
     pub(crate) fn name(&self) -> &'static str {
         match self {
             Self::Stable => "Stable",
@@ -119,7 +117,6 @@ impl Authority {
             && self.signer.has_signed(certificate_pem)
     }
 
-    /// Returns the active signer.
     pub(crate) fn signer(&self) -> &Signer {
         &self.signer
     }
@@ -128,7 +125,6 @@ impl Authority {
         &self.phase
     }
 
-    /// Transitions to `phase`.
     fn entering(self, signer: Signer, phase: Phase) -> Self {
         let other = match &phase {
             Phase::Stable => "",

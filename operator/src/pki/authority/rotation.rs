@@ -11,7 +11,6 @@ use super::{Authority, IssueError, Phase, Signer};
 /// The Cluster's CA settings and requests.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Requests {
-    /// The name of the Cluster.
     pub(crate) cluster: String,
     /// The authority in the Secret that the spec names.
     pub(crate) given: Option<Signer>,

@@ -20,7 +20,6 @@ const REPLACED_FOR: &str = "replacedFor";
 const GIVEN: &str = "given";
 const NEXT_GIVEN: &str = "nextGiven";
 
-/// Name of the Secret.
 pub(crate) fn secret_name(cluster: &str) -> String {
     format!("{cluster}-authority-key")
 }

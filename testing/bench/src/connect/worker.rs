@@ -13,7 +13,7 @@ use crate::server::{Cluster, Server, free_ports};
 
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 const POLL: Duration = Duration::from_millis(5);
-/// Kafka's worker would scan its class path for seconds without the first one.
+/// The first setting saves Kafka's worker several seconds of class path scanning.
 const SETTINGS: &str = "plugin.discovery=service_load\n\
     offset.storage.file.filename=offsets\n\
     key.converter=org.apache.kafka.connect.storage.StringConverter\n\

@@ -48,7 +48,6 @@ pub(crate) fn plan(listeners: &Listeners) -> Plan {
     listeners.plan(&[("queued.max.request.bytes", REQUEST_BUDGET)])
 }
 
-/// Returns the section's introduction.
 pub(crate) fn text() -> String {
     format!(
         "Each memory measurement uses a new broker (the JVM is not warmed up) and excludes \

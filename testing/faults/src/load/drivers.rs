@@ -1,4 +1,4 @@
-//! How the clients are started.
+//! Commands that start the clients.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -14,7 +14,6 @@ const JAVA_DRIVER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/drivers/Load.jav
 
 const SIMPLE_LOG: &str = "org.apache.logging.log4j.simple.SimpleLoggerContextFactory";
 
-/// The clients' programs, ready to run.
 #[derive(Debug, Clone)]
 pub(crate) struct Drivers {
     python: PathBuf,
@@ -37,7 +36,6 @@ impl Drivers {
         Ok(Self { python: python.to_owned(), class_path })
     }
 
-    /// The driver of a client by its name.
     pub(super) fn named(&self, cluster: &Cluster, name: &str) -> Command {
         if name == "java" { self.java(cluster) } else { self.python(cluster) }
     }
@@ -58,7 +56,7 @@ impl Drivers {
         command
     }
 
-    /// A part of the load that the harness itself runs.
+    /// Returns the command for a workload client built into the harness.
     pub(super) fn own(&self, cluster: &Cluster, part: Part, name: &str) -> Result<Command> {
         let mut command = cluster.network.in_clients();
         command.arg(std::env::current_exe()?).arg("drive").arg(part.argument());

@@ -31,7 +31,6 @@ pub(crate) const READ_IDLE: Duration = Duration::from_secs(60);
 const FIRST_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// All clients of a run.
 #[derive(Debug)]
 pub(crate) struct Load {
     drivers: Drivers,
@@ -46,7 +45,7 @@ pub(crate) struct Load {
 }
 
 impl Load {
-    /// Starts them, and waits until each producer was acknowledged and each consumer has read.
+    /// Starts the clients and waits until each has produced or consumed.
     pub(crate) fn start(
         cluster: &Cluster,
         drivers: &Drivers,
@@ -157,7 +156,7 @@ impl Load {
         while self.is_behind()? && Instant::now() < end {
             std::thread::sleep(POLL_INTERVAL);
         }
-        // The producers have ended already.
+        // The producers have already stopped.
         Process::end_all(self.processes())?;
         let mut history = self.history()?;
         let mut command = self.drivers.python(cluster);

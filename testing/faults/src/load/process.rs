@@ -13,7 +13,7 @@ use crate::history::{Client, Event};
 /// Time for a client to flush and exit.
 const END_TIMEOUT: Duration = Duration::from_millis(DELIVERY_TIMEOUT_MS as u64 + 30_000);
 
-/// A driver that runs until its input ends, at the latest when this is dropped.
+/// A driver that runs until its stdin closes or this is dropped.
 #[derive(Debug)]
 pub(super) struct Process {
     pub(super) name: String,

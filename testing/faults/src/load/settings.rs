@@ -2,7 +2,7 @@
 
 use crate::driver::Part;
 
-/// Records a second of each producer.
+/// Records per second per producer.
 pub(super) const PER_SECOND: u32 = 100;
 /// Quoted in the report.
 pub(crate) const DELIVERY_TIMEOUT_MS: u32 = 60_000;
@@ -13,13 +13,13 @@ const SESSION_TIMEOUT_MS: u32 = 6_000;
 /// The clients' delivery guarantees.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Care {
-    /// acks=all, idempotent; transactions, of which only committed ones are read.
+    /// acks=all, idempotence, and transactions with `read_committed`.
     Full,
     /// Like `Full`, but defers transactions because the earlier release lacks them.
     TransactionsLater,
-    /// Aborted transactions are read, too: a control.
+    /// Negative control: also reads aborted transactions.
     ReadUncommitted,
-    /// acks=1: a control.
+    /// Negative control: acks=1.
     OneAck,
     /// acks=all without idempotence: a negative control.
     NotIdempotent,

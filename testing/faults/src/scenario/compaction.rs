@@ -1,5 +1,5 @@
-//! Faults in the middle of a compaction. Copiers write to a compacted topic all the time; the
-//! checker knows the last value of each of its keys.
+//! Faults during compaction. Copiers write continuously to a compacted topic, and the checker
+//! tracks each key's latest value.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -14,10 +14,10 @@ use crate::run::Run;
 
 /// Compaction's working directory inside the partition directory.
 const WORK: &str = "compacting";
-/// Until a compaction begins.
+/// Maximum wait for a compaction to start.
 const TIMEOUT: Duration = Duration::from_secs(60);
 const LOOK_INTERVAL: Duration = Duration::from_micros(200);
-/// How long a process may run on after SIGSTOP.
+/// Time a process may keep running after SIGSTOP.
 const STOP_TIME: Duration = Duration::from_millis(2);
 /// Maximum delay between detecting a compaction and interrupting it.
 const LATEST_MS: u64 = 10;

@@ -1,4 +1,4 @@
-//! Disks that are full, slow, failing, gone, or older than they should be.
+//! Full, slow, failing, lost and stale disks.
 
 use anyhow::Result;
 
@@ -6,7 +6,7 @@ use super::Scenario;
 use crate::disk::Kind;
 use crate::run::Run;
 
-/// Operations a second of a slow disk: an acknowledgement waits for two or three of them.
+/// Operations per second of a slow disk. An acknowledgement needs two or three.
 const SLOW_OPERATIONS: u32 = 20;
 
 pub(super) const ALL: &[Scenario] = &[

@@ -1,4 +1,4 @@
-//! Networks that lose, delay and reorder.
+//! Packet loss, delay and reordering.
 
 use anyhow::Result;
 

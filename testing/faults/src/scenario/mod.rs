@@ -29,7 +29,7 @@ pub(crate) struct Scenario {
     pub(crate) disk: Kind,
     /// Whether brokers have adjustable wall clocks.
     pub(crate) own_clock: bool,
-    /// Whether brokers have an authorizer and a listener for logins.
+    /// Whether brokers have an authorizer and an authenticated listener.
     pub(crate) logins: bool,
     /// Whether the cluster begins with an earlier release.
     pub(crate) upgrades: bool,
@@ -103,7 +103,7 @@ pub(crate) fn all() -> Vec<Scenario> {
     families.concat()
 }
 
-/// Broken on purpose: they show that the checker can fail.
+/// Returns the deliberately broken scenarios that validate the checker.
 pub(crate) fn controls() -> Vec<Scenario> {
     control::ALL.to_vec()
 }

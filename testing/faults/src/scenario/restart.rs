@@ -19,7 +19,7 @@ fn rolling(run: &mut Run) -> Result<()> {
     restart_all(run, None)
 }
 
-/// Restarts one broker after the other, each with this program if one is given.
+/// Performs a rolling restart, switching to `program` if given.
 pub(super) fn restart_all(run: &mut Run, program: Option<&Subject>) -> Result<()> {
     for id in 0..run.cluster.size() {
         match run.cluster.terminate(id) {

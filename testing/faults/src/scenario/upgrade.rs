@@ -7,7 +7,7 @@ use super::restart::restart_all;
 use crate::load::Care;
 use crate::run::Run;
 
-/// Features that this release has and the earlier one has not.
+/// Features that the earlier release lacks.
 const FEATURES: &[&str] = &["group.version=1", "streams.version=1", "transaction.version=2"];
 
 pub(super) const ALL: &[Scenario] = &[Scenario {

@@ -35,7 +35,7 @@ use super::{APP_PARTITIONS, CHURN_PARTITIONS, CHURN_TOPIC, DATA_TOPIC, OFFSETS_T
 pub(super) const MIN_ISR_KEY: &str = "min.insync.replicas";
 /// Interval between broker restarts in a rolling restart.
 const ROLL_MS: u64 = 900;
-/// The shortest session that a group is given.
+/// Minimum session timeout of a group.
 pub(super) const SHORTEST_SESSION_MS: u64 = 900;
 const SESSION: &str = "consumer.session.timeout.ms";
 const INTERVAL: &str = "consumer.assignment.interval.ms";
@@ -45,7 +45,7 @@ const INTERVAL: &str = "consumer.assignment.interval.ms";
 pub(super) struct Admin {
     next_id: u64,
     next_note: u64,
-    /// Number by request.
+    /// Note numbers by request id.
     notes: BTreeMap<u64, u64>,
     /// The first number that was written after everything was healed.
     pub(super) after_healing: u64,
@@ -95,7 +95,6 @@ pub(super) fn configs(image: &MetadataImage, migration: Migration) -> Arc<Consum
     Arc::new(ConsumerConfigs { all, groups })
 }
 
-/// The configs of all streams groups.
 pub(super) fn streams_configs() -> Arc<StreamsConfigs> {
     let all = StreamsSettings {
         session_timeout_ms: 1_200,
@@ -223,7 +222,6 @@ impl World {
         }
     }
 
-    /// All machines but this one, as brokers.
     pub(super) fn all_but(&self, machine: usize) -> Vec<i32> {
         (0..self.machines.len() as i32).filter(|id| *id != machine as i32).collect()
     }

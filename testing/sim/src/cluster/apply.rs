@@ -237,7 +237,7 @@ impl World {
         Ok(())
     }
 
-    /// Clocks of a machine: one that never goes back, and the wall's.
+    /// Returns a machine's monotonic and wall clock times.
     pub(super) fn clocks(&self, machine: usize) -> (i64, i64) {
         let (of, now) = (&self.machines[machine], self.now());
         (of.mono(now) as i64, of.wall(now))

@@ -171,7 +171,7 @@ impl Checker {
         of.is_some_and(|of| !of.has_lost() && of.epochs.keys().all(|other| *other <= epoch))
     }
 
-    /// Whether an unclean election has lost anything of a partition, or may have.
+    /// Returns whether an unclean election may have lost data in a partition.
     pub(super) fn has_lost(&self, key: &Key) -> bool {
         self.partitions.get(key).is_some_and(History::has_lost)
     }
@@ -240,7 +240,7 @@ impl Checker {
 /// Log end offsets of a stopped process.
 pub(super) type Ends = BTreeMap<Key, i64>;
 
-/// The machines that may lead next without a loss.
+/// Returns the machines eligible for a clean election.
 fn may_lead(partition: &PartitionImage) -> impl Iterator<Item = usize> {
     let all = partition.isr.iter().chain(&*partition.elr);
     all.filter_map(|id| usize::try_from(*id).ok())
@@ -372,7 +372,7 @@ impl World {
         self.checker.metadata.newest()?.topic_by_id(&key.0)?.partition(key.1)
     }
 
-    /// Where a machine's log ends, or ended when its process did.
+    /// Returns a machine's log end offset, or its last one if the process has stopped.
     pub(super) fn end_at(&self, machine: usize, key: &Key) -> Option<i64> {
         let of = self.machines.get(machine)?;
         let hosted = of.process.as_ref().and_then(|process| process.partitions.get(key));

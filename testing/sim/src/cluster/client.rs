@@ -20,7 +20,7 @@ use super::world::World;
 
 /// Client request timeout.
 pub(super) const ANSWER_MS: u64 = 900;
-/// How old a client's metadata may get.
+/// Maximum age of a client's metadata.
 const METADATA_MS: u64 = 400;
 
 /// A simulated client.
@@ -67,7 +67,7 @@ impl Client {
         self.next_id
     }
 
-    /// Key, leader and its epoch, of a partition of the data or of the groups.
+    /// Returns a partition's key, leader and leader epoch.
     pub(super) fn leader(&self, topic: &str, index: i32) -> Option<(Key, usize, i32)> {
         let image = self.image.as_ref()?;
         let topic = image.topic(topic)?;

@@ -10,7 +10,6 @@ use super::message::{Key, Message, Records};
 use super::plan::Plan;
 use super::world::World;
 
-/// Reads everything.
 pub(super) struct Consumer {
     lanes: Vec<Lane>,
 }
@@ -27,7 +26,6 @@ struct Asked {
     until: u64,
 }
 
-/// One partition, as the consumer knows it.
 #[derive(Default)]
 struct Lane {
     /// The topic being read. A recreated topic is read from the beginning.

@@ -54,7 +54,7 @@ pub(super) enum Purpose {
     ExtraHeartbeat,
     Isr(Vec<(super::message::Key, replica::IsrProposal)>),
     Withdrawal,
-    /// For the coordinator of a partition's transactions, of this epoch, under this number.
+    /// A transaction coordinator's request, identified by partition, epoch and number.
     ProducerId {
         key: super::message::Key,
         epoch: i32,
@@ -425,7 +425,7 @@ impl World {
         }
     }
 
-    /// A call has arrived at a machine whose controller may be active.
+    /// Handles a request on a machine that may be the active controller.
     pub(super) fn propose_call(
         &mut self,
         machine: usize,

@@ -53,7 +53,6 @@ pub(super) const SETTINGS: GroupSettings = GroupSettings {
 const SESSION_MS: i32 = 1_200;
 /// `max.poll.interval.ms` of members.
 const REBALANCE_MS: i32 = 1_500;
-/// The only assignor.
 const ASSIGNOR: &str = "range";
 const PROTOCOL_TYPE: &str = "consumer";
 /// Deadline polling interval.
@@ -73,21 +72,19 @@ pub(super) struct Coordinator {
     pub(super) loaded: bool,
     /// Which groups may change their protocol.
     pub(super) migration: Migration,
-    /// Not loaded, because its log cannot be committed to its end; the shard holds what is
-    /// committed.
+    /// Set when the log tail cannot be committed. The shard holds only committed state.
     pub(super) read_only: bool,
     /// Since when the log cannot be fully committed.
     pub(super) since: Option<u64>,
     /// When offsets expire next.
     pub(super) sweep_at: u64,
     pub(super) groups: Groups,
-    /// When groups are to be woken, by the clock of the machine.
+    /// Group wakeups, in the machine's local time.
     pub(super) wakes: BTreeSet<(u64, Str)>,
     /// Every offset that was loaded, for the checks.
     seen: BTreeSet<Offset>,
     /// Every record that was loaded, by its key, for the checks.
     records: BTreeSet<(Bytes, i64)>,
-    /// Before this offset of the log everything is committed.
     committed_end: i64,
     /// Offsets that are not yet visible, with their log positions.
     unseen: Vec<(i64, Offset)>,
@@ -97,7 +94,6 @@ pub(super) struct Coordinator {
     pub(super) expiries: Expiries,
 }
 
-/// A group's id.
 pub(super) fn group_name(group: usize) -> Str {
     Str::from(format!("g{group}"))
 }
@@ -200,7 +196,7 @@ impl Coordinator {
         Ok(())
     }
 
-    /// Everything before this offset of the log is committed.
+    /// Advances the committed end offset.
     pub(super) fn committed(&mut self, end: i64, now: Now) {
         self.groups.committed(end, now);
         self.see(end);
@@ -212,8 +208,8 @@ impl Coordinator {
         self.seen.extend(committed.map(|(_, offset)| offset));
     }
 
-    /// Whether an offset was among what was loaded, or is of no concern. Compaction may have
-    /// removed its record, which was at `place`, for a newer one of the same key.
+    /// Returns whether an offset was loaded or is irrelevant. Compaction may have replaced its
+    /// record at `place` with a newer one.
     pub(super) fn has_seen(&self, offset: &Offset, place: Option<&Place>) -> bool {
         let is_replaced = |(key, at): &Place| {
             let newer = (key.clone(), *at)..(key.clone(), self.committed_end);
@@ -297,7 +293,6 @@ fn subscription() -> Bytes {
 
 pub(super) type Outputs = Vec<Output<(usize, u64)>>;
 
-/// The topics of an image.
 #[derive(Debug)]
 pub(super) struct GroupTopics(pub(super) Arc<MetadataImage>);
 
@@ -390,7 +385,6 @@ impl World {
         }
     }
 
-    /// Sends a member of a group the answer to its request.
     pub(super) fn answer_member(
         &mut self,
         machine: usize,
@@ -461,7 +455,7 @@ impl World {
                 Output::WakeAt(group, at_ms) => {
                     coordinator.wakes.insert((at_ms, group));
                 }
-                // No member subscribes by an expression.
+                // No member uses a regex subscription.
                 Output::Match(..) => {}
             }
         }
@@ -521,7 +515,7 @@ impl World {
         self.carry_out(machine, key, outputs, None);
     }
 
-    /// Deadlines of members and rebalances, for as long as this leadership lasts.
+    /// Processes member and rebalance deadlines until this leader epoch ends.
     pub(super) fn tick_groups(
         &mut self,
         machine: usize,

@@ -3,8 +3,7 @@
 //! Retention and checkpoints. As in `broker::partition::housekeeping`, a round iterates over a
 //! snapshot of the partitions, so topics may be deleted and recreated meanwhile.
 //!
-//! Flushes of partitions. One partition is flushed by one thread at a time, as `storage::Flusher`
-//! has it.
+//! Partition flushes. As in `storage::Flusher`, only one thread flushes a partition at a time.
 //!
 //! Compaction of coordinator partitions and changelogs, mirroring `broker::partition::compaction`.
 //! It runs concurrently and its result is applied atomically.
@@ -28,7 +27,7 @@ use crate::SimDisk;
 
 /// Interval for checking whether to probe a full disk.
 const PROBE_MS: u64 = 100;
-/// How long a partition takes at most when there is much to remove.
+/// Maximum time per partition when there is much to delete.
 const LONG_MS: u64 = 400;
 /// Tombstones are kept: a replica offline beyond their retention would resurrect deleted keys.
 const RULES: CompactionRules = CompactionRules {
@@ -40,7 +39,7 @@ const RULES: CompactionRules = CompactionRules {
 /// A small key map, so that some passes are partial.
 const KEY_BYTES: usize = 800;
 
-/// Recovery point and log start of partitions, as they were at some time.
+/// A snapshot of each partition's recovery point and log start offset.
 pub(super) type Points = Vec<((String, i32), i64, i64)>;
 
 impl Process {
@@ -166,7 +165,7 @@ impl World {
         self.clean_next(machine)
     }
 
-    /// Applies retention to the next partition, and gives memory of old producers and logs back.
+    /// Applies retention to the next partition and frees the memory of old producers and logs.
     pub(super) fn clean_next(&mut self, machine: usize) -> Result<(), String> {
         let (_, wall) = self.clocks(machine);
         let Some(process) = self.process(machine) else { return Ok(()) };
@@ -209,7 +208,7 @@ impl World {
         Ok(())
     }
 
-    /// A disk that fails ends the process; one that is only full does not.
+    /// A disk failure terminates the process, but a full disk does not.
     fn go_down_if_failed(
         &mut self,
         machine: usize,

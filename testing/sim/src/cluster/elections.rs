@@ -29,10 +29,9 @@ pub(super) struct Elections {
     data_topics: BTreeSet<Uuid>,
     /// The disk that each broker has registered with.
     disks: BTreeMap<i32, Uuid>,
-    /// Replicas that a leader has found in sync: the partition and its epoch then, the replica and
-    /// its disk.
+    /// Replicas that a leader found in sync: partition, its epoch at the time, replica and disk.
     in_sync: BTreeSet<(Key, i32, i32, Uuid)>,
-    /// Leader epochs that began with an unclean election, the last of each partition.
+    /// The leader epoch of each partition's last unclean election.
     unclean: BTreeMap<Key, i32>,
     /// An invalid election.
     mistake: Option<String>,
@@ -120,8 +119,8 @@ impl Elections {
         let may_any_lead = self.may_any_lead(&key);
         let Some(of) = self.partitions.get_mut(&key) else { return };
         if let Some(leader) = change.leader {
-            // Such as when the disk of the leader that proposed it fails meanwhile: one record then
-            // has both.
+            // One record can contain both changes, for example if the proposing leader's disk fails
+            // meanwhile.
             let disk = self.disks.get(&leader).copied().unwrap_or_default();
             let joins = self.in_sync.contains(&(key, of.partition_epoch, leader, disk));
             of.leader_epoch += 1;

@@ -28,9 +28,8 @@ pub(super) enum Task {
     LookAtIsr,
     LookAtIsrOnce,
     Load(Key),
-    /// Deadlines of groups, under the leadership of this epoch.
+    /// Group deadlines in this leader epoch.
     Groups(Key, i32),
-    /// The transactional ids of a partition are read.
     LoadTransactions(Key),
     /// A deadline set by the coordinator of this epoch.
     Transactions(Key, i32),
@@ -77,7 +76,7 @@ pub(super) enum Event {
     /// A disk regains its capacity and speed.
     Repaired(usize),
     Straggler(usize),
-    /// A leader dies at the wrong moment.
+    /// A leader crashes at the critical moment.
     Ambushed(usize),
     /// Two machines are disconnected for the given time.
     Cut(usize, usize, u64),
@@ -89,13 +88,13 @@ pub(super) enum Event {
     Restart(usize),
     /// The administrator requests an invalid voter set.
     WrongVoters,
-    /// `min.insync.replicas` of the data is changed.
+    /// The data topic's `min.insync.replicas` changes.
     Minimum(usize),
     /// A broker is treated as permanently lost.
     Leaves(usize),
     /// An election is forced for leaderless partitions.
     AnyLeader,
-    /// The power fails, in half of the machines at least.
+    /// At least half of the machines lose power.
     PowerFails,
     /// The interim leader dies.
     OvertakerDies(usize),

@@ -7,10 +7,8 @@ use super::Scenario;
 /// A failure or an administrative action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Fault {
-    /// A process is killed.
     Kill,
-    /// A process is killed between two calls on its disk, whose cache keeps what was written and
-    /// not synced.
+    /// A process is killed between two disk calls. The page cache keeps unsynced writes.
     KillInCall,
     /// The power of one machine fails.
     Power,
@@ -27,7 +25,6 @@ pub(super) enum Fault {
     Cut,
     /// A process is paused and resumed.
     Pause,
-    /// A clock jumps.
     Clock,
     /// A machine comes back with an empty disk.
     LostDisk,
@@ -45,13 +42,11 @@ pub(super) enum Fault {
     FailedSync,
     /// Reads fail temporarily.
     FailedReads,
-    /// A disk is slow.
     SlowDisk,
     /// A broker restarts gracefully.
     Stop,
-    /// A partition moves.
     Reassign,
-    /// Leaderships move without a cause.
+    /// Leadership moves without a failure.
     Elect,
     /// An unclean leader election is requested.
     Unclean,
@@ -59,10 +54,8 @@ pub(super) enum Fault {
     Resign,
     /// A topic is deleted and possibly recreated immediately.
     Delete,
-    /// A topic is given another partition.
     AddPartition,
-    /// `min.insync.replicas` is changed: a topic's, the cluster's, or in the files that brokers
-    /// read when they start.
+    /// `min.insync.replicas` changes for a topic, for the cluster, or in the static config.
     Minimum,
     /// A broker is unregistered, and comes back.
     Unregister,

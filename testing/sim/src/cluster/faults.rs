@@ -300,7 +300,7 @@ impl World {
         }
     }
 
-    /// A machine comes back with an empty disk.
+    /// Restarts a machine with an empty disk.
     pub(super) fn lose_disk(&mut self) {
         let victim = self.random.usize(..self.machines.len());
         if self.is_spare(victim) {
@@ -309,7 +309,7 @@ impl World {
         }
     }
 
-    /// A machine goes down and comes back with an empty disk, after `longest` ms at most.
+    /// Stops a machine and restarts it with an empty disk within `longest` ms.
     pub(super) fn replace_disk(&mut self, victim: usize, longest: u64) {
         self.say(|| format!("{victim} loses its disk"));
         self.go_down(victim, false);
@@ -322,8 +322,7 @@ impl World {
         self.at(delay, Event::Start(victim));
     }
 
-    /// The power fails everywhere, and one machine has lost its disk. It has no logs to open, so it
-    /// is up before the others.
+    /// Cuts all power and wipes one disk. That machine has no logs to open, so it starts first.
     pub(super) fn lose_power_and_disk(&mut self) {
         let victim = self.random.usize(..self.machines.len());
         if !self.is_spare(victim) {
@@ -535,7 +534,7 @@ impl World {
         self.at(dies + SESSION_MS + 500, Event::AnyLeader);
     }
 
-    /// Whether a message is a follower's fetch that does not reach its leader.
+    /// Returns whether a message is a blocked follower fetch.
     pub(super) fn is_left_out(&self, to: usize, message: &Message) -> bool {
         let waits = |alone: Alone| alone.leader == to && self.now() < alone.until;
         matches!(message, Message::Fetch { .. }) && !self.healed && self.alone.is_some_and(waits)
@@ -637,7 +636,7 @@ impl World {
         self.at(taken, Event::Drain(vec![victim as i32]));
         let given_back = taken + self.random.u64(20..500);
         self.at(given_back, Event::OvertakerDies(victim));
-        // Before its followers have fetched anything from it again, or after.
+        // Either before or after its followers fetch from it again.
         let end = behind + self.random.u64(1..100);
         self.at(end, Event::Ambushed(victim));
     }
@@ -649,7 +648,7 @@ impl World {
         }
     }
 
-    /// The leader of the first partition of the data.
+    /// Returns the leader of the data topic's first partition.
     fn data_leader(&self) -> Option<usize> {
         let leader = self.checker.metadata.newest()?.partition(DATA_TOPIC, 0)?.leader;
         usize::try_from(leader).ok()
@@ -663,7 +662,7 @@ impl World {
         }
     }
 
-    /// The coordinator's leadership goes to a replica that has more than the third.
+    /// Moves the coordinator to a replica that is ahead of the third replica.
     pub(super) fn bequeath(&mut self) {
         let isr = self.checker.metadata.newest().and_then(|image| {
             let of = image.partition(OFFSETS_TOPIC, 0)?;

@@ -293,7 +293,7 @@ impl World {
 /// Offset expirations recorded in a partition of `__consumer_offsets`.
 #[derive(Debug, Default)]
 pub(super) struct Expiries {
-    /// By group, topic and partition: when it was committed last, and for which topic.
+    /// Last commit time and topic id, by group, topic and partition.
     newest: BTreeMap<(Str, Str, i32), (i64, Uuid)>,
     /// Time of the last member record of each new-protocol group.
     members: BTreeMap<Str, i64>,

@@ -1,5 +1,5 @@
-//! The offsets of groups: committed and read, as `broker::group::offsets` does around
-//! [`groups::Coordinator`].
+//! Offset commits and fetches through [`groups::Coordinator`], modelled on
+//! `broker::group::offsets`.
 //!
 //! Removes expired offsets and those of deleted topics, as `broker::group` does with
 //! [`groups::Coordinator`].
@@ -120,7 +120,7 @@ impl World {
         self.carry_out(machine, key, outputs, None);
     }
 
-    /// A member commits an offset: written as a record, answered when that is committed.
+    /// Appends an offset commit record and responds once it is committed.
     pub(super) fn commit(
         &mut self,
         machine: usize,

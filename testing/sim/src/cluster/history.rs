@@ -14,9 +14,9 @@ use super::keyed::Keyed;
 struct Committed {
     next: i64,
     crc: u32,
-    /// The epoch of the first leader that did.
+    /// Epoch of the first leader that reported it.
     epoch: i32,
-    /// Its producer with the epoch, and the sequence that comes next.
+    /// Producer id and epoch, and the next sequence.
     producer: Option<((i64, i16), i32)>,
 }
 
@@ -26,7 +26,7 @@ pub(super) struct History {
     /// By first offset.
     committed: BTreeMap<i64, Committed>,
     pub(super) end: i64,
-    /// High watermark of each leadership: machine and epoch.
+    /// High watermark by machine and leader epoch.
     marks: BTreeMap<(usize, i32), i64>,
     /// Whether producers use sequence numbers.
     pub(super) has_sequences: bool,
@@ -50,7 +50,7 @@ pub(super) struct History {
 }
 
 impl History {
-    /// Whether an unclean election has lost anything, or may have.
+    /// Returns whether an unclean election may have lost data.
     pub(super) fn has_lost(&self) -> bool {
         self.unclean_epoch > 0
     }
@@ -121,8 +121,8 @@ impl History {
         let (base, got) = (header.base_offset, header.base_sequence);
         let known = self.sequences.insert(id(header), (header.last_sequence() + 1, base));
         let (next, last) = known.unwrap_or_default();
-        // A replica that has never had a producer's records, because they were deleted or lost,
-        // takes any sequence (KIP-360).
+        // A replica accepts any sequence from a producer whose records were deleted or lost
+        // (KIP-360).
         let continues = self.has_lost() || (self.is_recreated && header.is_transactional());
         let unknown = last < start || (known.is_none() && continues);
         if got == next || unknown {
@@ -142,7 +142,7 @@ impl History {
         }
     }
 
-    /// How far everything was committed under leaders before an epoch.
+    /// Returns the end offset committed before `epoch`.
     pub(super) fn committed_before(&self, epoch: i32) -> i64 {
         let before = self.committed.values().rev().find(|batch| batch.epoch < epoch);
         before.map_or(0, |batch| batch.next)
@@ -212,7 +212,6 @@ impl History {
     }
 }
 
-/// A producer with its epoch.
 fn id(header: &BatchHeader) -> (i64, i16) {
     (header.producer_id, header.producer_epoch)
 }

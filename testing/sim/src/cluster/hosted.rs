@@ -29,17 +29,15 @@ use super::transaction_coordinator::Transactions;
 pub(super) struct Hosted {
     pub(super) topic: String,
     pub(super) replica: Replica,
-    /// A flush is asked for and has not begun.
     pub(super) flush_queued: bool,
-    /// Flushes that have begun and are not noted yet.
+    /// Flushes in progress.
     pub(super) flushing: Vec<FlushPlan>,
     pub(super) waits: Vec<CommitWait>,
     pub(super) coordinator: Option<Coordinator>,
     /// Set for partitions of `__transaction_state`.
     pub(super) transactions: Option<Box<Transactions>>,
-    /// Only the newest record of each key has to be there.
     pub(super) is_compacted: bool,
-    /// A rewritten segment that waits to take the place of others.
+    /// A compacted segment waiting to be swapped in.
     pub(super) compacted: Option<Compacted>,
     /// Consecutive failures and the backoff deadline.
     pub(super) failing: (u32, u64),
@@ -62,16 +60,15 @@ pub(super) enum Appended {
 /// Validation before an append, mirroring `broker::partition`.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Check {
-    /// Sequence numbers, and that the transaction was verified.
+    /// Checks sequence numbers and transaction verification.
     Client(Option<Verification>),
-    /// The same without sequence numbers.
+    /// Checks transaction verification, but not sequence numbers.
     Coordinator(Option<Verification>),
     /// A transaction marker and its transaction version.
     Marker(TransactionMarker, i8),
 }
 
 impl Appended {
-    /// Offset of the first record.
     pub(super) fn base(&self) -> i64 {
         let (Appended::New { base, .. } | Appended::Duplicate { base, .. }) = self;
         *base

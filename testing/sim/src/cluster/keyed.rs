@@ -96,8 +96,7 @@ impl Keyed {
         }
     }
 
-    /// Whether the newest records before an offset are all in these batches, or newer ones of their
-    /// keys.
+    /// Checks that the batches hold each key's newest record before `needed`, or a later one.
     pub(super) fn are_in(&self, batches: &[Batch], needed: i64) -> Result<(), String> {
         let mut found = BTreeMap::new();
         for batch in batches {

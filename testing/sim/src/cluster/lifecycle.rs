@@ -15,7 +15,7 @@ use super::world::World;
 /// Request timeout, allowing for controller failover.
 const REQUEST_MS: u64 = 2_000;
 const REGISTER_BACKOFF_MS: u64 = 100;
-/// Pause between heartbeats of a broker that waits for something.
+/// Heartbeat interval while the broker awaits a state change.
 pub(super) const EAGER_MS: u64 = 20;
 /// Shutdown timeouts: for any controller response, and for leadership transfer.
 const UNANSWERED_STOP_MS: u64 = 1_500;

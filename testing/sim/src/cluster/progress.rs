@@ -12,8 +12,7 @@ use super::message::Key;
 use super::plan::Absence;
 use super::world::World;
 
-/// How long a straggler stays down after everything else is healed: an election of the quorum, and
-/// a session's end.
+/// A straggler's downtime after healing, long enough for a quorum election and a session timeout.
 const STRAGGLER_MS: u64 = 7_000;
 
 impl World {
@@ -335,8 +334,8 @@ impl World {
             let serves = of.process.as_ref().zip(known).is_some_and(|(process, broker)| {
                 process.stopping.is_none() && process.broker_epoch == broker.epoch && !broker.fenced
             });
-            // One that is paused sends its next heartbeat only when the pause was to end, and may
-            // be fenced before.
+            // A paused broker sends no heartbeat until its pause was due to end, and may be fenced
+            // first.
             serves && !of.disk.stops() && of.paused_until <= self.now()
         })
     }
@@ -348,7 +347,6 @@ impl World {
         })
     }
 
-    /// Whether a machine never comes back.
     pub(super) fn is_gone(&self, machine: usize) -> bool {
         self.absent == Some(machine) && self.plan.absence == Absence::Gone
     }

@@ -35,14 +35,13 @@ use super::world::World;
 const FETCH_TIMEOUT_MS: u64 = 400;
 /// Retry delay after a partition fetch error.
 pub(super) const BACKOFF_MS: u64 = 40;
-/// Longest wait for this machine's own disk before a fetch goes out without those partitions that
-/// are not flushed.
+/// Maximum wait for local flushes before fetching without the unflushed partitions.
 const FLUSH_WAIT_MS: u64 = 500;
-/// How long a step takes at most when the disk has much else to do.
+/// Maximum duration of a step on a busy disk.
 const LONG_STEP_MS: u64 = 700;
 /// Request timeout, allowing for controller failover.
 const ISR_TIMEOUT_MS: u64 = 2_000;
-/// Pause after proposals without effect.
+/// Backoff after proposals that had no effect.
 const ISR_BACKOFF_MS: u64 = 50;
 
 /// Fetches from one leader.
@@ -50,7 +49,7 @@ const ISR_BACKOFF_MS: u64 = 50;
 pub(super) struct Fetcher {
     /// The in-flight request and its positions.
     pub(super) asked: Option<(u64, Vec<(Key, FetchPosition)>)>,
-    /// Since when it waits for this machine's own disk.
+    /// Start of the wait for local flushes.
     flushes_since: Option<u64>,
     /// The rest of a response, deferred by a truncation.
     pub(super) rest: VecDeque<(Key, FetchPosition, Part)>,
@@ -132,7 +131,7 @@ impl Rates {
 }
 
 impl World {
-    /// Sends the next request to a leader, unless one is under way.
+    /// Sends the next request to a leader, unless one is in flight.
     pub(super) fn fetch_round(&mut self, machine: usize, leader: i32) -> Result<(), String> {
         let now = self.now();
         let Some(process) = self.process(machine) else { return Ok(()) };
@@ -193,7 +192,7 @@ impl World {
             now < *fetcher.flushes_since.get_or_insert(now) + FLUSH_WAIT_MS
         };
         for key in flushes {
-            // The flush's end wakes this fetcher again.
+            // The fetcher is woken when the flush completes.
             self.request_flush(machine, key);
         }
         if waits {
@@ -412,8 +411,8 @@ impl World {
         }
     }
 
-    /// Proposes what is due, of all partitions or of those whose followers have caught up. One
-    /// batch at a time.
+    /// Proposes ISR changes, one batch at a time, for all partitions or only those with caught-up
+    /// followers.
     pub(super) fn propose_isr(&mut self, machine: usize, all: bool) -> Result<(), String> {
         self.withdraw(machine);
         let (now, _) = self.clocks(machine);

@@ -88,7 +88,7 @@ async fn authenticate(connection: &mut Connection, server: &Server) -> Result<()
             Failure::Fatal("the server asks for a password; give database.password".to_owned())
         })
     };
-    // Some while the server has yet to prove that it knows the password.
+    // `Some` until the server has proved that it knows the password.
     let mut scram: Option<ScramSha256> = None;
     loop {
         let (tag, mut body) = connection.next(ANSWER_TIMEOUT).await?;

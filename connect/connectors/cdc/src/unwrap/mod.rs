@@ -80,7 +80,7 @@ impl Transformation for Unwrap {
         let (row, is_delete) = match (envelope.get("before"), envelope.get("after")) {
             (_, Some(Value::Struct(row))) => (row, false),
             (Some(Value::Struct(row)), _) if self.deletes != Deletes::Drop => (row, true),
-            // Also a truncate.
+            // This includes truncates.
             _ => return Ok(None),
         };
         for header in &self.headers {

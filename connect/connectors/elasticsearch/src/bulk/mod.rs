@@ -67,7 +67,6 @@ impl Bulk {
         self.turn = (self.turn + 1) % self.lanes.len();
     }
 
-    /// `write` appends the item's lines to a body.
     pub(crate) fn add<E>(
         &mut self,
         item: Item,

@@ -8,7 +8,6 @@ use super::batch::Request;
 use super::verdict::ItemAnswer;
 use crate::http::Servers;
 
-/// A write that has had a conflict.
 #[derive(Debug, PartialEq)]
 pub(super) struct Wanted<'a> {
     /// Index in the request.

@@ -10,7 +10,7 @@ use url::Url;
 
 use crate::keys::{self, API_KEY, PASSWORD, URL, USER, Values, Vendor, confluent};
 
-/// For a timeout of 0, which in Java means none.
+/// Substitute for a timeout of 0, which means unlimited in Java.
 const LONGEST_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// It has no `Debug`, because `tls` has passwords.

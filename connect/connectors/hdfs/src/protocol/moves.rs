@@ -29,7 +29,7 @@ enum Step {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Moves {
     steps: VecDeque<Step>,
-    /// The first step is a rename that has missed a path.
+    /// Whether the first step is a rename that failed on a missing path.
     is_checking: bool,
     remakes: u32,
     last_made: String,

@@ -9,7 +9,7 @@ use crate::error::Failure;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Seen {
     New,
-    /// The files have it already.
+    /// The record is already in the files.
     Written,
 }
 

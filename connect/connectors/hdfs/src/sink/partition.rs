@@ -101,7 +101,7 @@ impl Partition {
     }
 }
 
-/// Tokens in HDFS hold it, so it must never change.
+/// Persisted in HDFS tokens, so the algorithm must never change.
 fn fingerprint(record: &SinkRecord) -> u64 {
     let time = record.record.timestamp_ms.unwrap_or(-1).cast_unsigned();
     let parts = [&record.raw.key, &record.raw.value];

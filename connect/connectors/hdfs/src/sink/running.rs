@@ -11,7 +11,7 @@ use crate::error::Failure;
 
 /// Timeout for committing revoked partitions, which blocks the group.
 const CLOSE_DEADLINE: Duration = Duration::from_secs(20);
-/// After a commit has failed.
+/// Backoff after a failed commit.
 const BACK_OFF: Duration = Duration::from_secs(1);
 
 pub(super) struct Running {
@@ -19,9 +19,9 @@ pub(super) struct Running {
     errant: Arc<dyn ErrantRecordReporter>,
     /// Records already handled from a failed `put`, which is retried with the same records.
     handled: usize,
-    /// A commit has failed. No record is taken before it is done.
+    /// When to retry a failed commit. No records are accepted until it succeeds.
     retry_at: Option<Instant>,
-    /// A `put` has finished such a commit, and the worker does not know yet.
+    /// Whether a `put` completed a retried commit that the worker has not seen yet.
     has_new_offsets: bool,
     /// Blocks further commits. Only a `pre_commit` error makes the worker restart the task.
     halt: Option<Failure>,

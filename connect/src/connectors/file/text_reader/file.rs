@@ -9,7 +9,6 @@ use super::super::identity::{Identity, Verdict};
 use super::super::look::look;
 use super::{ReadError, TextReader};
 
-/// The file being read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Opened {
     /// The file currently at the path.

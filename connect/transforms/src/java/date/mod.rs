@@ -10,7 +10,6 @@ mod tests;
 mod words;
 mod write;
 
-/// Longest pattern, in bytes.
 const MAX_PATTERN_BYTES: usize = 1000;
 
 const LETTERS: &str = "GyYMLwWDdFEuaHkKhmsSzZX";
@@ -32,7 +31,6 @@ const MONTHS: [&str; 12] = [
 const WEEKDAYS: [&str; 7] =
     ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
 
-/// An invalid or unsupported pattern.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum FormatError {
     #[error("the letter {0} has no meaning in a date format; put it in single quotes")]

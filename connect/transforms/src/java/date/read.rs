@@ -13,7 +13,6 @@ use crate::times::MS_PER_DAY;
 /// Two-digit years resolve to at most this many years ago.
 const YEARS_BACK: i64 = 80;
 
-/// The fields parsed so far.
 struct Fields {
     date: Date,
     has_short_year: bool,

@@ -4,7 +4,6 @@ use super::class::{Class, is_space, is_word};
 use super::parse::{Node, Parsed, Parser};
 use super::program::Anchor;
 
-/// A parsed escape or class member.
 enum Item {
     Char(char),
     Class(Class),
@@ -61,7 +60,7 @@ impl Parser {
         })
     }
 
-    /// A further digit belongs to a group's number if there is such a group.
+    /// Extends a backreference by another digit only if that group exists.
     fn longer_group(&self, group: usize) -> Option<usize> {
         let longer = group * 10 + self.peek(0)?.to_digit(10)? as usize;
         (longer < self.groups.len()).then_some(longer)

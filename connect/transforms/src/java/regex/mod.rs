@@ -73,7 +73,6 @@ impl Regex {
         Ok(Run::new(&self.program, &text).match_at(0, 0, Some(text.len()))?.is_some())
     }
 
-    /// The text with its first match replaced.
     pub(crate) fn replace_first(
         &self,
         text: &str,

@@ -24,7 +24,6 @@ impl<'a> Run<'a> {
         Run { program, text, slots: vec![None; program.slots], changes: Vec::new(), steps: 0 }
     }
 
-    /// Returns a group's matched text.
     pub(super) fn group(&self, group: usize) -> Option<&'a [char]> {
         if group >= self.program.groups {
             return None;

@@ -263,7 +263,6 @@ impl World {
         }
     }
 
-    /// Recreates missing claims.
     pub(super) fn make_claims(&mut self) {
         if self.no_claims {
             return;

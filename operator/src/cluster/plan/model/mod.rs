@@ -65,11 +65,11 @@ pub(super) struct World {
     pub(super) restarts_sets: bool,
     /// Maximum number of brokers in one zone that restart together.
     pub(super) together: usize,
-    /// Zones by broker.
     pub(super) zones: BTreeMap<i32, &'static str>,
     /// Pairs of brokers that must not stop together.
     pub(super) pairs: Vec<[i32; 2]>,
-    /// Whether the brokers run an older release that reports neither.
+    /// Whether the brokers run an older release that reports neither feature levels nor replica
+    /// sync details.
     pub(super) old_release: bool,
     /// Whether creating claims fails.
     pub(super) no_claims: bool,

@@ -26,7 +26,6 @@ pub(crate) struct Pod {
     pub(crate) crashing: bool,
     /// Whether the broker reports log recovery.
     pub(crate) recovering: bool,
-    /// Whether the pod is being evicted.
     pub(crate) evicted: bool,
     /// Whether the pod is scheduled and therefore holds its volume.
     pub(crate) holds: bool,

@@ -122,7 +122,7 @@ impl World {
         panic!("it never ends: {:?} {:?}", self.verdict, self);
     }
 
-    /// Kubernetes replaces the pods of those whose turn it is, and the others wait for theirs.
+    /// Kubernetes replaces only the pods under `RollingUpdate`. The others wait for their turn.
     pub(super) fn restart_sets(&mut self) {
         if !std::mem::take(&mut self.restarts_sets) {
             return;
@@ -137,13 +137,13 @@ impl World {
         assert!(self.down().len() <= self.together.max(was_down), "{:?} stop", self.down());
     }
 
-    /// The operator ends the turns of those that it has seen ready.
+    /// The operator switches ready brokers back to `OnDelete`.
     pub(super) fn end_turns(&mut self, situation: &Situation) {
         for seen in situation.brokers.iter().filter(|broker| broker.is_ready()) {
             let Some(pod) = self.pods.get_mut(&seen.id) else { continue };
             pod.in_turn = false;
         }
-        // Kubernetes notes that a template is rolled out only in a turn.
+        // Kubernetes records a completed rollout only under `RollingUpdate`.
         for pod in self.pods.values_mut().filter(|pod| pod.in_turn) {
             pod.outdated = false;
         }

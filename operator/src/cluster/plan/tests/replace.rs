@@ -7,7 +7,6 @@ use super::super::{Request, voter_count};
 use super::KILLS;
 use crate::verdict::Verdict;
 
-/// Requests a volume replacement.
 pub(super) fn asked(brokers: i32, id: i32) -> World {
     let mut world = World::of(brokers);
     world.volumes.get_mut(&id).unwrap().request = Some(Request::Safely);
@@ -23,7 +22,6 @@ fn lost(brokers: i32, id: i32) -> World {
     world
 }
 
-/// Reconciles until the predicate holds.
 pub(super) fn until(world: &mut World, is_so: impl Fn(&World) -> bool) {
     for _ in 0..100 {
         if is_so(world) {

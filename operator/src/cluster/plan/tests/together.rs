@@ -14,11 +14,9 @@ const SEEDS: u64 = 300;
 enum Event {
     /// The pod spec changes. The flag makes the pods crash.
     Change(bool),
-    /// The replica count changes.
     Scale(i32),
     /// The spec asks for another broker instead of this one.
     Exchange(usize),
-    /// A user requests a volume replacement.
     Replace(usize),
     /// A volume does not exist any more.
     Lose(usize),

@@ -33,7 +33,6 @@ impl Demo {
         demo
     }
 
-    /// Reconciles and returns the status.
     async fn pass(&self) -> Value {
         one::<Cluster>(&guard(&self.api, "demo"), &self.ctx).await.unwrap();
         self.api.get(&path::<Cluster>("demo")).unwrap()["status"].take()

@@ -40,10 +40,8 @@ struct Options {
     data_dir: PathBuf,
 }
 
-/// The partitions of a topic.
 type Topic = Arc<Vec<Log>>;
 
-/// State shared by all connections.
 #[derive(Debug)]
 struct Floor {
     port: u16,

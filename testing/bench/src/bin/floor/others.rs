@@ -53,7 +53,6 @@ const SERVED: [(ApiKey, i16, i16); 14] = [
 ];
 
 impl Floor {
-    /// Dispatches a request and returns the response.
     pub(crate) fn answer(&self, request: Bytes) -> Result<Vec<Segment>> {
         let (key, asked) = Asked::new(request)?;
         let version = asked.header.api_version;

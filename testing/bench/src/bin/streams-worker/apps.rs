@@ -11,7 +11,6 @@ use crate::nexmark;
 
 pub(crate) const WINDOW: Duration = Duration::from_secs(10);
 
-/// A topology that is being built, and its topics.
 pub(crate) struct App<'a> {
     pub(crate) builder: StreamsBuilder,
     input: &'a str,

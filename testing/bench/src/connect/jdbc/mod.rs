@@ -45,7 +45,6 @@ impl Costs {
     }
 }
 
-/// The programs that are compared.
 #[derive(Debug)]
 pub(crate) struct Programs<'a> {
     pub(crate) vltava: &'a Vltava,
@@ -55,7 +54,6 @@ pub(crate) struct Programs<'a> {
     pub(crate) debezium: &'a Path,
 }
 
-/// Servers shared by all subjects.
 struct Servers<'a> {
     postgres: Postgres,
     bootstrap: &'a str,
@@ -79,7 +77,6 @@ impl Servers<'_> {
     }
 }
 
-/// The statement that inserts the rows with these ids.
 pub(super) fn insert(table: &str, first: u64, last: u64) -> String {
     format!(
         "INSERT INTO {table}
@@ -114,7 +111,6 @@ pub(crate) fn measure(
     kafkas.process.stop()
 }
 
-/// Finds the PostgreSQL driver in `jars`.
 fn jdbc_driver(jars: &Path) -> Result<PathBuf> {
     let missing = || format!("{} has no postgresql-*.jar", jars.display());
     let mut files = std::fs::read_dir(jars).with_context(missing)?.flatten();

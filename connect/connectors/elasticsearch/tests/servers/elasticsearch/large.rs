@@ -1,4 +1,4 @@
-//! Ten times the usual size.
+//! Tests at ten times the usual scale.
 
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;

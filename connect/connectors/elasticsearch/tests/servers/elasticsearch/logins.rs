@@ -11,7 +11,7 @@ use transport::tls::Acceptor;
 
 use super::sink::{AIVEN, CONFLUENT, Sink, config, connector, record};
 
-/// Of `ann:s3cret`.
+/// Credentials for `ann:s3cret`.
 const ACCEPTED: [&str; 2] =
     ["authorization: Basic YW5uOnMzY3JldA==\r\n", "authorization: ApiKey YW5uOnMzY3JldA==\r\n"];
 

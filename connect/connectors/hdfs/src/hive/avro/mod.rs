@@ -17,8 +17,8 @@ use super::types::{is_wider, widest_decimal};
 
 const WIDENING: [&[&str]; 2] = [&["int", "long"], &["float", "double"]];
 
-/// `file` without the fields for which `is_left_out` holds, merged into `table`. `None` if one of
-/// them is no schema of a record.
+/// Merges `file` into `table`, omitting fields that match `is_left_out`. Returns `None` unless both
+/// are record schemas.
 pub(super) fn merged(
     table: Option<&str>,
     file: &str,

@@ -19,7 +19,7 @@ const MAP: u8 = 13;
 const SET: u8 = 14;
 const LIST: u8 = 15;
 
-/// The start of a message. Its kind is added.
+/// Message header, to which the message type is added.
 const VERSION: u32 = 0x8001_0000;
 const CALL: u32 = 1;
 
@@ -35,7 +35,6 @@ pub(super) enum Value {
     Map([u8; 2], Vec<(Value, Value)>),
 }
 
-/// Fields by their numbers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Struct(pub(super) BTreeMap<i16, Value>);
 
@@ -128,7 +127,7 @@ impl Struct {
         self.0.get(&field).and_then(Value::text).unwrap_or_default()
     }
 
-    /// A copy, or one without fields.
+    /// Returns a copy of the nested struct, or an empty one if it is missing.
     pub(super) fn child(&self, field: i16) -> Struct {
         if let Some(Value::Struct(child)) = self.0.get(&field) {
             child.clone()
@@ -144,7 +143,7 @@ impl Struct {
         items.iter().filter_map(child).collect()
     }
 
-    /// From a field that is a map of strings.
+    /// Looks up `key` in a string map field.
     pub(super) fn entry(&self, field: i16, key: &str) -> Option<&str> {
         let Value::Map(_, pairs) = self.0.get(&field)? else { return None };
         pairs.iter().find(|(name, _)| name.text() == Some(key))?.1.text()

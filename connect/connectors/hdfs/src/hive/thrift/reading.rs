@@ -98,7 +98,7 @@ impl Reader<'_> {
     }
 }
 
-/// Of bool and byte, i16, i32, double and i64, and UUID.
+/// Returns the size of a fixed-width type: bool, byte, i16, i32, double, i64 or UUID.
 fn width(type_: u8) -> Result<usize, ReadError> {
     match type_ {
         2 | 3 => Ok(1),

@@ -19,7 +19,7 @@ const ARTIFACTS: [&str; 3] = [
     "org.apache.hadoop:hadoop-hdfs-client:3.5.0",
 ];
 
-/// Each test uses topics of its own in it.
+/// A shared cluster, in which each test uses separate topics.
 pub(super) static SHARED: LazyLock<Hdfs> =
     LazyLock::new(|| Hdfs::new().unwrap().started(&[]).unwrap());
 

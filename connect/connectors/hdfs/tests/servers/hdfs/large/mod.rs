@@ -1,4 +1,4 @@
-//! Ten times the usual size.
+//! Tests at ten times the usual scale.
 
 mod appends;
 mod run;
