@@ -23,7 +23,9 @@ jobs:
         with:
           persist-credentials: false
       - uses: azure/setup-helm@v4
-      - run: cargo xtask dist
+      - run: cargo xtask dist --image "${IMAGE:?set the repository variable IMAGE_REPOSITORY}"
+        env:
+          IMAGE: ${{ vars.IMAGE_REPOSITORY }}
       - name: Check that the tag matches the version
         run: test -f "target/dist/vltava-${GITHUB_REF_NAME#v}.tgz"
       - uses: actions/upload-artifact@v4

@@ -4,18 +4,6 @@
 # shellcheck source=lib.sh
 source "$(dirname "$0")/lib.sh"
 
-# Under `cargo xtask test` this runs in the background as a process group leader. Kill the whole group
-# (compilers, debootstrap) if the test run exits first.
-if [ "$(ps -o pgid= $$ | tr -d ' ')" = $$ ]; then
-  (
-    parent=$PPID
-    while kill -0 "$parent" 2>/dev/null && kill -0 $$ 2>/dev/null; do sleep 1; done
-    kill -- -$$ 2>/dev/null || true
-  ) >/dev/null 2>&1 &
-  WATCHER=$!
-  trap 'kill $WATCHER 2>/dev/null || true' EXIT
-fi
-
 if foreign_docker; then
   "$HERE/binaries.sh" kind kubectl helm
   exit

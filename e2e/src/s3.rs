@@ -52,7 +52,7 @@ impl S3 {
         let identity = format!(
             r#"{{"identities":[{{"name":"test","credentials":[{{"accessKey":"{ACCESS_KEY}","secretKey":"{SECRET_KEY}"}}],"actions":["Admin"]}}]}}"#
         );
-        std::fs::write(dir.path().join("s3.json"), identity)?;
+        fs::write(dir.path().join("s3.json"), identity)?;
         let data = data.unwrap_or(dir.path()).to_owned();
         let mut s3 = Self { server: None, dir, data, first_port: free_ports(8)? };
         s3.start_again()?;

@@ -38,6 +38,7 @@ mod support;
 mod three;
 mod throttle;
 mod tls;
+mod transactional_log;
 mod transactions;
 mod versions;
 mod wire;

@@ -10,6 +10,7 @@ use anyhow::{Context, ensure};
 use clap::builder::PossibleValue;
 use clap::{Args, ValueEnum};
 
+use super::up;
 use crate::output;
 
 const USAGE: &str = "\
@@ -104,6 +105,14 @@ pub(crate) fn run(InitArgs { dir, example }: &InitArgs) -> anyhow::Result<ExitCo
         writeln!(out, "It needs a PostgreSQL database: see setup.sql and source.yaml.")?;
     }
     writeln!(out, "Run it with: vltava up -f {}", shell_word(&dir.to_string_lossy()))?;
+    if Path::new(up::DEFAULT_DATA_DIR).exists() {
+        // Connectors and apps with the same names would resume from their old positions.
+        writeln!(
+            out,
+            "{} has data of an earlier run. To start without it, add --ephemeral or --data-dir.",
+            up::DEFAULT_DATA_DIR
+        )?;
+    }
     out.flush()?;
     Ok(ExitCode::SUCCESS)
 }

@@ -9,6 +9,8 @@ use clap::Args;
 use crate::console::Console;
 use crate::up::{self, UpConfig};
 
+pub(super) const DEFAULT_DATA_DIR: &str = "./vltava-data";
+
 const EXAMPLES: &str = "Examples:
   vltava up -f examples/wordcount          run a pipeline and watch its files for changes
   vltava up -f examples/wordcount --once   exit when all input is processed
@@ -32,7 +34,7 @@ pub(crate) struct UpArgs {
     #[arg(short, long = "file", value_name = "DIR|FILE")]
     files: Vec<PathBuf>,
     /// Directory for topics, offsets and state
-    #[arg(long, value_name = "DIR", default_value = "./vltava-data", conflicts_with = "ephemeral")]
+    #[arg(long, value_name = "DIR", default_value = DEFAULT_DATA_DIR, conflicts_with = "ephemeral")]
     data_dir: PathBuf,
     /// Store data in a temporary directory that is removed on exit
     #[arg(long)]

@@ -20,6 +20,7 @@ const NAMESPACE: &str = "vltava-system";
 
 const NEEDS: &[Need] = &[
     Need::debian("dpkg-shlibdeps", "dpkg-dev", "the Debian package"),
+    Need::debian("python3", "python3", "testing the examples"),
     Need::debian("jq", "jq", "the image"),
     Need::debian("/usr/share/doc/libgssapi-krb5-2/copyright", "libgssapi-krb5-2", "the image"),
 ];
@@ -42,6 +43,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     let name = format!("vltava-{VERSION}-linux-{arch}");
     let prefix = work.path().join(&name);
     install(&vltava, &inventory, &prefix)?;
+    verify(&prefix)?;
     debian::package(&prefix, &arch, &out)?;
 
     let image = format!("{}:{VERSION}", args.image);
@@ -59,6 +61,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     )?;
 
     link_statically(&prefix.join("bin/vltava"))?;
+    verify(&prefix)?;
     fs::copy("/usr/share/doc/libc6/copyright", prefix.join("share/doc/vltava/copyright.glibc"))?;
     fs::copy("/usr/share/common-licenses/LGPL-2.1", prefix.join("share/doc/vltava/LGPL-2.1"))?;
     process::run(
@@ -90,7 +93,9 @@ fn install(vltava: &Path, inventory: &Inventory, prefix: &Path) -> Result<()> {
     process::run(command("gzip").args(["--best", "--no-name", "--recursive"]).arg(man))?;
     let doc = prefix.join("share/doc/vltava");
     write(&doc.join("THIRD-PARTY-LICENSES"), &inventory.licenses()?)?;
-    for (source, name) in [("LICENSE", "copyright"), ("NOTICE", "NOTICE")] {
+    for (source, name) in
+        [("LICENSE", "copyright"), ("NOTICE", "NOTICE"), ("CHANGELOG.md", "changelog")]
+    {
         fs::copy(workspace::root().join(source), doc.join(name))?;
     }
     Ok(())
@@ -110,7 +115,16 @@ fn link_statically(destination: &Path) -> Result<()> {
     fs::copy(workspace::target_dir().join("release/vltava"), destination)?;
     let dynamic = output(command("readelf").arg("--dynamic").arg(destination))?;
     ensure!(!dynamic.contains("(NEEDED)"), "the static binary needs libraries:\n{dynamic}");
-    process::run(command(destination).arg("--version"))
+    Ok(())
+}
+
+/// Runs the quick starts, the examples and the crash test with the binary under `prefix`.
+fn verify(prefix: &Path) -> Result<()> {
+    process::run(
+        process::suite("laptop", &[])
+            .arg("--test-threads=1")
+            .env("VLTAVA", prefix.join("bin/vltava")),
+    )
 }
 
 /// Writes the packaged chart and `install.yaml`, both with `image` as the default repository.

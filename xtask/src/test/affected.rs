@@ -57,8 +57,7 @@ fn affects(path: &str, stage: Stage) -> bool {
     let under = |prefixes: &[&str]| prefixes.iter().any(|prefix| path.starts_with(prefix));
     let is_unrelated = match stage {
         Stage::Faults => under(KUBERNETES) || under(&["connect/", "services/"]),
-        Stage::Clients => under(KUBERNETES) || under(&["connect/connectors/"]),
-        Stage::Connect => under(KUBERNETES),
+        Stage::Clients | Stage::Connect => under(KUBERNETES),
         Stage::Connectors => under(KUBERNETES) || under(&["streams/"]),
         Stage::Api => under(&["charts/", "cli/", "e2e/", "examples/", "testing/"]),
         _ => false,

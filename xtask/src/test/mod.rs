@@ -15,7 +15,7 @@ use clap::ValueEnum;
 use self::background::Job;
 use self::stage::Stage;
 use crate::kubernetes::{Session, Set};
-use crate::{cluster, packages, process};
+use crate::packages;
 
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct Args {
@@ -74,7 +74,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     let mut jobs = start_background_stages(&stages)?;
     let uses_kind = stages.iter().any(|stage| stage.uses_kind());
     let mut node_image = uses_kind
-        .then(|| Job::start("cluster-prepare", cluster::script("prepare.sh")))
+        .then(|| Job::start("cluster-prepare", "e2e/cluster/prepare.sh".as_ref(), &[]))
         .transpose()?;
     let mut kind = Session::new("vltava-test", Set::Short, args.keep_cluster);
     let first_commit = affected::clean_head();
@@ -119,9 +119,8 @@ fn start_background_stages(stages: &[Stage]) -> Result<BTreeMap<Stage, Job>> {
     let mut jobs = BTreeMap::new();
     if !stages.iter().all(|stage| stage.can_run_in_background()) {
         for &stage in stages.iter().filter(|stage| stage.can_run_in_background()) {
-            let mut xtask = process::command(std::env::current_exe()?);
-            xtask.args(["test", "--only", &stage.to_string()]);
-            jobs.insert(stage, Job::start(&stage.to_string(), xtask)?);
+            let (name, xtask) = (stage.to_string(), std::env::current_exe()?);
+            jobs.insert(stage, Job::start(&name, &xtask, &["test", "--only", &name])?);
         }
     }
     Ok(jobs)

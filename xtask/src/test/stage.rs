@@ -9,7 +9,7 @@ use super::{api, lint};
 use crate::binary::Build;
 use crate::packages::Need;
 use crate::process::{cargo, run, suite};
-use crate::{connectors, faults, generated, kubernetes, peers};
+use crate::{chart, connectors, faults, generated, kubernetes, peers};
 
 /// A group of tests. Stages run in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
@@ -117,7 +117,8 @@ impl Stage {
                 compared.and(run(e2e("connect")?.env("KAFKA_CLASSPATH", classpath)))
             }
             Self::Connectors => connectors::run_light(),
-            Self::Smoke => kind.test(&[SMOKE_TEST]),
+            // Helm is installed by now, so the chart check also renders it.
+            Self::Smoke => chart::run(true).and_then(|()| kind.test(&[SMOKE_TEST])),
             Self::Kubernetes => kind.test(&["--skip", SMOKE_TEST]),
             Self::Lint => lint::run(),
             Self::Api => api::check(),
