@@ -20,17 +20,15 @@ pub(crate) struct Tools {
     class_path: String,
 }
 
-/// Measurements of one row.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Cost {
     pub(crate) records: u64,
     /// CPU seconds of the broker processes, user and system.
     pub(crate) cpu_seconds: f64,
-    /// Seconds the whole row took, the tool's own start included.
+    /// Includes the tool's startup time.
     pub(crate) wall_seconds: f64,
-    /// 99th percentile of the producer's latency in milliseconds, as the tool prints it.
     pub(crate) p99_ms: Option<f64>,
-    /// Records a second, as the producer's tool prints it.
+    /// Records per second, as reported by the producer tool.
     pub(crate) rate: Option<f64>,
     /// Whether all records were sent or read. The tool exits successfully either way.
     pub(crate) is_complete: bool,
@@ -106,7 +104,7 @@ impl Tools {
         self.run("org.apache.kafka.tools.TopicCommand", &words(&arguments)).map(drop)
     }
 
-    /// Starts a producer of `records` to a topic, at most `throughput` a second.
+    /// Starts a producer limited to `throughput` records per second.
     pub(crate) fn produce(
         &self,
         cluster: &Cluster,
@@ -202,9 +200,9 @@ pub(crate) fn run_on(
     })
 }
 
-/// The figure before `unit` in the last line of a producer's output that has one.
+/// Parses the number before `unit` in a producer's summary line.
 pub(crate) fn before(output: &str, unit: &str) -> Option<f64> {
-    // The summary alone has percentiles.
+    // Only the summary has percentiles.
     let line = output.lines().rev().find(|line| line.contains("ms 99th"))?;
     line.split(unit).next()?.split_whitespace().last()?.parse().ok()
 }

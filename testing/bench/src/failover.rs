@@ -32,7 +32,7 @@ const DESCRIBE_QUORUM_VERSION: i16 = 2;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Victim {
-    /// One that does not lead the metadata quorum.
+    /// A broker that does not lead the metadata quorum.
     Broker,
     Controller,
 }

@@ -4,13 +4,12 @@ use std::fmt::Write;
 
 use crate::stats::{ratios, spread};
 
-/// How many subjects there are: Vltava, Apache Kafka.
+/// Vltava and Apache Kafka.
 pub(crate) const SUBJECTS: usize = 2;
 
 #[derive(Debug, Default)]
 pub(crate) struct Figures {
     lines: Vec<Line>,
-    /// Failed measurements and their errors.
     failures: Vec<String>,
 }
 
@@ -24,8 +23,7 @@ struct Line {
 }
 
 impl Figures {
-    /// Adds a run's figure to the line of this name. `factor`, `digits` and `unit` say how it is
-    /// shown.
+    /// Adds a measurement to the named line. `factor`, `digits` and `unit` control its formatting.
     pub(crate) fn add(
         &mut self,
         name: impl Into<String>,
@@ -77,7 +75,7 @@ impl Figures {
         text
     }
 
-    /// The table of figures that only Vltava has.
+    /// Renders the table without a baseline.
     pub(crate) fn table_alone(&self, heading: &str) -> String {
         let line = |line: &Line| {
             let shown = figure(&line.figures[0], line.factor, line.digits, line.unit);
@@ -88,7 +86,7 @@ impl Figures {
     }
 }
 
-/// `median unit (min–max)` of the figures times `factor`; a single one has no range.
+/// Formats the values, scaled by `factor`, as `median unit (min–max)`. A single value has no range.
 pub(crate) fn figure(figures: &[f64], factor: f64, digits: usize, unit: &str) -> String {
     spread(figures).map_or_else(
         || "–".to_owned(),

@@ -14,8 +14,8 @@ const RETRY_DELAY: Duration = Duration::from_millis(2);
 /// Failed attempts before reconnecting.
 const TRIES: usize = 500;
 
-/// Seconds from the start of the processes until a record to a new topic is acknowledged with
-/// acks=all; returns once all of them have joined the cluster.
+/// Returns the seconds from process start until a new topic acknowledges a record (acks=all). Also
+/// waits for all brokers to join.
 pub(crate) fn acknowledged(cluster: &mut Cluster) -> Result<f64> {
     let ids: Vec<i32> = cluster.servers.iter().map(|server| server.id).collect();
     let taken = until(cluster, |address| {

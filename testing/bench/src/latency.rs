@@ -15,9 +15,7 @@ use crate::server::Cluster;
 /// Producer settings of both loads.
 const SETTINGS: [&str; 3] = ["acks=all", "batch.size=16384", "linger.ms=0"];
 const RECORD_BYTES: u32 = 1024;
-/// Records that find the saturation rate.
 const SATURATION_RECORDS: u64 = 1_000_000;
-/// How long the half rate is held.
 const LOAD_SECONDS: u64 = 50;
 const MIN_LOAD_SECONDS: u64 = 15;
 /// Number of end-to-end probes. The tool has no warm-up, so the first 100 to 200 include JIT
@@ -27,7 +25,6 @@ const MIN_PROBES: u64 = 500;
 /// Time for the background producer to start and warm up.
 const HEAD_START: Duration = Duration::from_secs(6);
 
-/// Measures warmed-up brokers and adds the results to `figures`.
 pub(crate) fn measure(
     cluster: &Cluster,
     tools: &Tools,

@@ -14,7 +14,7 @@ use crate::server::cpu_seconds_of;
 const CHUNK_BYTES: usize = 64 * 1024;
 const PROBE_BYTES: u64 = 512 << 20;
 
-/// CPU seconds of writing 1 GiB into a new file, at this moment.
+/// Measures the CPU seconds needed to write 1 GiB to a new file.
 pub(crate) fn write_cost(folder: &Path) -> Result<f64> {
     let path = folder.join("probe");
     let before = cpu_seconds_of(std::process::id())?;

@@ -9,7 +9,7 @@
 //! | `options` | the command line |
 //! | `rows` | workloads and their settings |
 //! | `server` | lifecycle and resource usage of the brokers under test |
-//! | `kafka`, `vltava` | how each of the two is started |
+//! | `kafka`, `vltava` | broker startup |
 //! | `wire`, `first` | a minimal client; time to the first acknowledged record |
 //! | `driver` | Kafka's performance tools as the client |
 //! | `floor` | a minimal broker as a lower bound (`bin/floor`) |
@@ -18,12 +18,12 @@
 //! | `connect` | file, JDBC and other connectors, and the REST proxy |
 //! | `streams` | a Streams worker compared with Kafka Streams |
 //! | `latency`, `many`, `failover` | half of the saturation rate; 1,000 and 10,000 partitions; a killed leader |
-//! | `secure`, `connections` | what TLS, SCRAM and ACLs cost; idle connections, a storm, unfinished requests |
+//! | `secure`, `connections` | cost of TLS, SCRAM and ACLs; connection overhead |
 //! | `listeners`, `crowd` | TLS listeners; many clients with one request each |
 //! | `moves`, `admin` | data moved by scaling; the brokers' admin ports |
 //! | `stats`, `figures` | medians, spreads, ratios pair by pair; tables of them |
 //! | `results` | measurements per row |
-//! | `report`, `page` | the sections that a run writes; how they get into `docs/performance.md` |
+//! | `report`, `page` | report sections; updates to `docs/performance.md` |
 #![allow(clippy::print_stdout)] // a command line tool
 
 mod admin;
@@ -248,7 +248,7 @@ impl Bench {
                 let what = (case, listeners, bench.options.shrink);
                 connections::measure(cluster, what, (&mut bench.report.connections, number))
             });
-            // A broker may run out of memory or descriptors: that is a result as well.
+            // Running out of memory or file descriptors is reported as a result.
             if let Err(error) = measured {
                 self.report.connections.failed(case.name(), subject.name(), &error);
             }
@@ -339,7 +339,7 @@ impl Bench {
         Self::clean(&folder, measured.and(stopped))
     }
 
-    /// A run's data is of no use to the next one, and may be gigabytes.
+    /// Deletes a run's data, which may take gigabytes.
     fn clean(folder: &Path, measured: Result<()>) -> Result<()> {
         if let Err(error) = &measured {
             show_logs(folder);

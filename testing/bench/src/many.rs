@@ -16,7 +16,6 @@ const TIMEOUT: Duration = Duration::from_secs(300);
 const POLL: Duration = Duration::from_millis(20);
 /// Settling time after topic creation or startup.
 const SETTLE: Duration = Duration::from_secs(8);
-/// How long the idle brokers' CPU is counted.
 const IDLE: Duration = Duration::from_secs(10);
 
 const MIB: f64 = 1024.0 * 1024.0;

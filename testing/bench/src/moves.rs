@@ -159,7 +159,7 @@ impl Moves<'_> {
     }
 }
 
-/// Waits until every broker knows all that have been started.
+/// Waits until all started brokers appear in every broker's metadata.
 fn joined(cluster: &mut Cluster) -> Result<()> {
     let (began, all) = (Instant::now(), cluster.servers.len());
     loop {
@@ -192,7 +192,7 @@ fn fill(cluster: &Cluster, batches: u64) -> Result<u64> {
         let mut wire = Wire::connect(&server.context("an unknown leader")?.address)?;
         for _ in 0..batches {
             let mut left = partitions.clone();
-            // A new leader may not know yet that it is one.
+            // A new leader may not have applied its election yet.
             while !left.is_empty() {
                 ensure!(began.elapsed() < TIMEOUT, "{} partitions take no record", left.len());
                 let taken = wire.produce_batch(TOPIC, &left, &batch)?;
@@ -203,7 +203,7 @@ fn fill(cluster: &Cluster, batches: u64) -> Result<u64> {
     Ok(batch.len() as u64 * batches)
 }
 
-/// The last line of JSON in what the tool prints.
+/// Parses the last JSON line of the tool's output.
 fn proposed(output: &str) -> Option<Placement> {
     let line = output.lines().rev().find(|line| line.starts_with('{'))?;
     let json: Value = serde_json::from_str(line).ok()?;

@@ -1,5 +1,4 @@
-//! `docs/performance.md`: a run replaces the sections that it has measured, and leaves the others
-//! and the remarks as they are.
+//! Updates the measured sections of `docs/performance.md` and preserves the rest.
 
 const HEADING: &str = "\n## ";
 

@@ -16,7 +16,6 @@ pub(crate) struct Results {
     memory: Figures,
 }
 
-/// Subject index of the floor.
 pub(crate) const FLOOR: usize = SUBJECTS;
 const MIB: f64 = 1024.0 * 1024.0;
 

@@ -7,8 +7,7 @@ pub(crate) enum Load {
     Produce { settings: &'static [&'static str], throughput: i64 },
     /// Sequential transactions of `records_each` records, from the custom producer.
     Transactions { records_each: u64 },
-    /// `ConsumerPerformance` reads back what the produce row of this name wrote, with this
-    /// `isolation.level`.
+    /// `ConsumerPerformance` reads the named produce row's records with this `isolation.level`.
     Consume { written_by: &'static str, isolation: &'static str },
 }
 
@@ -18,7 +17,7 @@ pub(crate) struct Row {
     /// Topic of the row; a consume row reads its produce row's topic.
     pub(crate) topic: &'static str,
     pub(crate) records: u64,
-    /// Bytes of value in a record; there is no key.
+    /// Value size. Records have no key.
     pub(crate) record_bytes: u32,
     pub(crate) load: Load,
 }
@@ -38,10 +37,9 @@ impl Row {
 const UNCOMMITTED: &str = "read_uncommitted";
 const TRANSACTIONS: &str = "transactions of 100 records of 1 KiB";
 
-/// Partitions of every topic.
 pub(crate) const PARTITIONS: u32 = 6;
 
-/// Runs before the counted rows, so that a JVM has compiled what it will run.
+/// Returns unmeasured rows that trigger JIT compilation.
 pub(crate) fn warm_up() -> Vec<Row> {
     let produce = |topic, record_bytes, settings| Row {
         name: "warm-up",

@@ -7,9 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 
-/// A broker implementation under test.
 pub(crate) trait Subject {
-    /// Name in the table.
     fn name(&self) -> &'static str;
     /// Starts fresh brokers with their data in `folder`; returns once the processes exist.
     fn start(&self, folder: &Path, plan: &Plan) -> Result<Cluster>;
@@ -25,7 +23,7 @@ pub(crate) struct Plan {
     pub(crate) listeners: Vec<Listener>,
 }
 
-/// A listener that has the name of its security protocol.
+/// A listener named after its security protocol.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Listener {
     pub(crate) protocol: &'static str,
@@ -33,7 +31,6 @@ pub(crate) struct Listener {
 }
 
 impl Plan {
-    /// One broker with default settings.
     pub(crate) fn single() -> Self {
         Self { nodes: 1, settings: Vec::new(), listeners: Vec::new() }
     }
@@ -43,19 +40,17 @@ impl Plan {
         Self { nodes: 3, settings: vec![("min.insync.replicas", "2".to_owned())], ..Self::single() }
     }
 
-    /// Returns the replication factor.
     pub(crate) fn replicas(&self) -> usize {
         self.nodes
     }
 
-    /// The listeners for clients as a value of `listeners`, with the plain one at this port.
+    /// Formats the client listeners for the `listeners` config, with plaintext on `port`.
     pub(crate) fn listeners_with(&self, port: u16) -> String {
         let url = |of: &Listener| format!("{}://127.0.0.1:{}", of.protocol, of.port);
         let plain = Listener { protocol: "PLAINTEXT", port };
         [plain].iter().chain(&self.listeners).map(url).collect::<Vec<_>>().join(",")
     }
 
-    /// The broker settings as lines of a properties file.
     pub(crate) fn properties(&self) -> String {
         let line = |(key, value): &(&str, String)| format!("{key}={value}\n");
         self.settings.iter().map(line).collect()
@@ -132,7 +127,7 @@ impl Drop for Server {
     }
 }
 
-/// A size of `/proc/PID/status`, such as `VmRSS`, in bytes.
+/// Reads a size such as `VmRSS` from `/proc/PID/status`, in bytes.
 pub(crate) fn memory_of(process: u32, name: &str) -> Result<u64> {
     let path = format!("/proc/{process}/status");
     let status =
@@ -149,16 +144,15 @@ pub(crate) fn reset_peak(process: u32) -> Result<()> {
     Ok(std::fs::write(format!("/proc/{process}/clear_refs"), "5")?)
 }
 
-/// CPU seconds, user and system, that a process has used up to now.
+/// Includes user and system time.
 pub(crate) fn cpu_seconds_of(process: u32) -> Result<f64> {
     let path = format!("/proc/{process}/stat");
     let stat = std::fs::read_to_string(&path).with_context(|| format!("failed to read {path}"))?;
     cpu_seconds_in(&stat)
 }
 
-/// Parses CPU seconds from a process's or thread's `stat`.
 pub(crate) fn cpu_seconds_in(stat: &str) -> Result<f64> {
-    // The command's name may hold spaces; the fields that count follow its closing parenthesis.
+    // The command name may contain spaces, so parse after its closing parenthesis.
     let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or("").split_whitespace().collect();
     let ticks = |index: usize| -> Result<f64> {
         Ok(fields.get(index).context("a short /proc stat line")?.parse::<f64>()?)
@@ -167,7 +161,6 @@ pub(crate) fn cpu_seconds_in(stat: &str) -> Result<f64> {
     Ok((ticks(11)? + ticks(12)?) / per_second)
 }
 
-/// A running cluster.
 #[derive(Debug)]
 pub(crate) struct Cluster {
     pub(crate) servers: Vec<Server>,
@@ -183,12 +176,10 @@ impl Cluster {
         Self { bootstrap: addresses.join(","), servers, started }
     }
 
-    /// CPU seconds, user and system, that all processes have used up to now (`/proc/PID/stat`).
     pub(crate) fn cpu_seconds(&self) -> Result<f64> {
         self.servers.iter().map(|server| cpu_seconds_of(server.child.id())).sum()
     }
 
-    /// Resident memory of all processes now, in bytes.
     pub(crate) fn rss_bytes(&self) -> Result<u64> {
         self.servers.iter().map(|server| memory_of(server.pid(), "VmRSS")).sum()
     }
@@ -199,7 +190,7 @@ impl Cluster {
         self.rss_bytes()
     }
 
-    /// The most resident memory since [`Cluster::begin_peak`], in bytes.
+    /// Returns the peak resident memory since [`Cluster::begin_peak`].
     pub(crate) fn peak_bytes(&self) -> Result<u64> {
         self.servers.iter().map(|server| memory_of(server.pid(), "VmHWM")).sum()
     }

@@ -1,6 +1,5 @@
 //! Medians and spreads.
 
-/// Median, smallest and largest of some figures.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Spread {
     pub(crate) median: f64,
@@ -8,7 +7,6 @@ pub(crate) struct Spread {
     pub(crate) max: f64,
 }
 
-/// `None` when there are no figures.
 pub(crate) fn spread(figures: &[f64]) -> Option<Spread> {
     let mut sorted = figures.to_vec();
     sorted.sort_by(f64::total_cmp);

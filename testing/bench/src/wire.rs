@@ -31,7 +31,6 @@ pub(crate) const METADATA_VERSION: i16 = 9;
 const ALTER_CONFIGS_VERSION: i16 = 1;
 /// Kafka's config resource type for topics.
 const TOPIC_RESOURCE: i8 = 2;
-/// Response timeout.
 const TIMEOUT: Duration = Duration::from_secs(60);
 const REQUEST_TIMEOUT_MS: i32 = 30_000;
 
@@ -172,13 +171,11 @@ impl Wire {
         Ok(topic.partition_responses.iter().map(|data| (data.index, data.error_code)).collect())
     }
 
-    /// Returns the number of brokers in the metadata.
     pub(crate) fn brokers(&mut self) -> Result<usize> {
         let request = MetadataRequest { topics: Some(Vec::new()), ..Default::default() };
         Ok(self.call(METADATA_VERSION, &request)?.brokers.len())
     }
 
-    /// Returns the topic's partition metadata.
     pub(crate) fn partitions(&mut self, topic: &str) -> Result<Vec<MetadataResponsePartition>> {
         let name = Some(Str::copy(topic));
         let request = MetadataRequest {
@@ -191,7 +188,6 @@ impl Wire {
     }
 }
 
-/// A batch of one record with this value.
 pub(crate) fn one_batch(value: &[u8]) -> Result<Bytes> {
     let now_ms = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH)?.as_millis();
     let mut batch = BatchBuilder::new(Compression::None);

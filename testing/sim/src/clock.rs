@@ -1,6 +1,5 @@
-//! [`MachineClock`]: a machine's own idea of time.
+//! Per-machine clocks that drift and jump.
 
-/// A clock that drifts and can be set.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MachineClock {
     offset_ms: i64,
@@ -19,7 +18,6 @@ impl MachineClock {
         (now + now * self.drift / 1000 + self.offset_ms).max(0) as u64
     }
 
-    /// Steps the clock by `ms`.
     pub(crate) fn jump(&mut self, ms: i64) {
         self.offset_ms += ms;
     }

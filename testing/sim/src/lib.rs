@@ -49,7 +49,6 @@ pub enum Planted {
     Forgotten(storage::planted::Forgotten),
 }
 
-/// An invariant violation found by a scenario.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("seed {seed}, step {step}: {what}")]
 pub struct Violation {
@@ -57,6 +56,5 @@ pub struct Violation {
     pub seed: u64,
     /// The zero-based step at which the violation was found.
     pub step: u32,
-    /// Description of the violation.
     pub what: String,
 }

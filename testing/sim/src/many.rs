@@ -12,11 +12,8 @@ use crate::{Violation, connect, quorum, streams};
 pub struct Row {
     /// The scenario's command-line name.
     pub name: &'static str,
-    /// Seeds that were run.
     pub seeds: u64,
-    /// Elapsed wall-clock time.
     pub wall: Duration,
-    /// Total simulated time.
     pub simulated: Duration,
     /// The violation from the lowest failing seed, if any.
     pub failed: Option<Violation>,
@@ -27,16 +24,12 @@ pub struct Row {
 pub enum What {
     /// The metadata quorum in isolation.
     Quorum,
-    /// A whole cluster.
     Cluster(Scenario),
-    /// Connect workers and their coordinator.
     Connect,
-    /// The workers of a Streams app on a cluster.
     Streams,
 }
 
 impl What {
-    /// The quorum, the cluster's scenarios, Connect, and Streams.
     pub fn all() -> Vec<What> {
         let clusters = Scenario::ALL.into_iter().map(What::Cluster);
         std::iter::once(What::Quorum)

@@ -1,4 +1,4 @@
-//! [`MetadataChecker`]: all nodes report the same metadata history.
+//! Checks that all nodes report the same metadata history.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

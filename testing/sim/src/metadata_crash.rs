@@ -14,14 +14,12 @@ use sim_disk::{SimDisk, data_dir};
 /// Small, so that short runs compact often.
 const COMPACT_FROM_BYTES: u64 = 2_000;
 
-/// Statistics of a run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Report {
     /// Crashes survived.
     pub crashes: u32,
     /// Final number of topics.
     pub topics: usize,
-    /// Log compactions.
     pub compactions: u32,
     /// Fatal failures during compaction.
     pub failures: u32,

@@ -1,4 +1,4 @@
-//! [`Network`]: which messages arrive, and when.
+//! A simulated network that drops, delays and duplicates messages.
 
 use std::collections::BTreeMap;
 

@@ -4,7 +4,6 @@ use quorum::controller::{ConfigError, ConfigSchema, Entropy};
 use quorum::image::ConfigMap;
 use quorum::record::ConfigResource;
 
-/// Accepts any config value.
 #[derive(Debug)]
 pub(crate) struct AnyConfig;
 

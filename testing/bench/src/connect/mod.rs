@@ -29,11 +29,10 @@ const TIMEOUT: Duration = Duration::from_secs(600);
 /// Delay before measuring idle memory.
 const IDLE: Duration = Duration::from_secs(2);
 
-/// A value format and its connector settings.
 struct Format {
     name: &'static str,
     converter: &'static str,
-    /// Whether the source makes a struct of each line.
+    /// Whether the source wraps each line in a struct.
     is_struct: bool,
 }
 
@@ -68,7 +67,7 @@ pub(crate) fn measure(
     worker.process.stop()
 }
 
-/// CPU seconds of the source, and of the sink after it.
+/// Runs the source, then the sink, and returns the CPU seconds of each.
 fn copy(
     worker: &Worker,
     wire: &mut Wire,
@@ -126,7 +125,7 @@ fn write_lines(path: &Path, lines: u64) -> Result<()> {
     Ok(file.flush()?)
 }
 
-/// Fails unless the text is in the file's last line, which may have the name of a field around it.
+/// Fails unless the file's last line contains `text`, possibly wrapped in a field.
 fn ends_with(path: &Path, text: &str) -> Result<()> {
     let (mut file, mut end) = (File::open(path)?, String::new());
     file.seek(SeekFrom::End(-2 * LINE_BYTES as i64))?;

@@ -27,8 +27,8 @@ pub(super) struct Worker {
 }
 
 impl Worker {
-    /// Runs `command` in `folder`, with a file of properties as its last argument. `more` are
-    /// further lines of that file.
+    /// Runs `command` in `folder` with a properties file as its last argument. `more` holds
+    /// additional properties.
     pub(super) fn start(
         mut command: Command,
         folder: &Path,

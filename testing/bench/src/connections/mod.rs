@@ -23,7 +23,7 @@ const REQUEST_BUDGET: &str = "268435456";
 /// Settling time after startup or the last connection.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Each gets a new broker: a process keeps memory that it has freed.
+/// Each case uses a new broker, because a process retains freed memory.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Case {
     /// Followed by the connection storm.

@@ -37,7 +37,7 @@ pub(super) fn measure(stage: &mut Stage<'_>, crowd: &Crowd) -> Result<()> {
     Ok(())
 }
 
-/// The times of requests, and how many new connections were served meanwhile.
+/// Returns the request latencies and the number of new connections served.
 fn during_storm(
     stage: &Stage<'_>,
     crowd: &Crowd,

@@ -1,4 +1,4 @@
-//! Connections that send most of a large request, and never its end.
+//! Connections that send most of a large request but never complete it.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use crate::wire::PRODUCE_VERSION;
 const CONNECTIONS: u64 = 200;
 pub(super) const FRAME_MB: u32 = 6;
 pub(super) const SENT_MB: usize = 5;
-/// A broker that limits its memory does not read it all.
+/// Send timeout, since a broker with a memory limit stops reading.
 pub(super) const SENDING: Duration = Duration::from_secs(5);
 
 pub(super) fn measure(stage: &mut Stage<'_>) -> Result<()> {
@@ -31,7 +31,7 @@ pub(super) fn measure(stage: &mut Stage<'_>) -> Result<()> {
             tasks.spawn(async move {
                 // A broker may also close the connection.
                 stream.write_all(&beginning).await.ok();
-                // It stays open as long as the set of tasks holds it.
+                // The task set keeps the connection open.
                 stream
             });
         }

@@ -17,7 +17,6 @@ pub(super) const TOPIC_PREFIX: &str = "secure-";
 /// Lookups per ACL.
 const ROUNDS: usize = 100;
 
-/// How the ACLs of a set are spread.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Shape {
     Literal,

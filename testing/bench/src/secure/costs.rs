@@ -15,7 +15,7 @@ use crate::stats::ratios;
 #[derive(Debug)]
 pub(crate) struct Costs {
     pub(super) rows: Vec<Row>,
-    /// Records per CPU second: `[row][setting][subject]` → one figure a run.
+    /// Records per CPU second: `[row][setting][subject]` → one value per run.
     rates: Vec<[[Vec<f64>; SUBJECTS]; SETTINGS.len()]>,
     pub(super) connecting: Figures,
     /// Seconds, by shape.

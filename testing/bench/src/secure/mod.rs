@@ -22,7 +22,7 @@ use crate::wire::Wire;
 
 /// Each row runs seven times against a broker, so it has fewer records than in the part `single`.
 pub(crate) const SHRINK: u64 = 5;
-/// Each adds one thing to the one before it.
+/// Each setting adds one feature to the previous one.
 const SETTINGS: [&str; 4] = ["plain", "TLS", "TLS, SCRAM", "TLS, SCRAM, ACLs"];
 /// The topics of the rows that are measured.
 const TOPICS: [&str; 3] = ["kib-64k", "small", "single"];

@@ -38,8 +38,8 @@ impl Guarantee {
         }
     }
 
-    /// With transactions, both systems' default. Without, their default of 30 s is longer than a
-    /// run.
+    /// Uses both systems' default with transactions. The non-transactional default of 30 s would
+    /// outlast a run.
     pub(super) fn commit_interval_ms(self) -> u64 {
         match self {
             Self::AtLeastOnce => 1_000,
@@ -67,7 +67,7 @@ pub(super) struct Job {
     pub(super) bootstrap: String,
     /// Directory for state and logs.
     pub(super) folder: PathBuf,
-    /// Further lines of Kafka Streams' properties.
+    /// Additional Kafka Streams properties.
     pub(super) kafka_settings: &'static str,
 }
 
@@ -99,7 +99,7 @@ impl Job {
         )
     }
 
-    /// For `bin/streams-worker`, without those that `vltava streams` has too.
+    /// Returns the arguments specific to `bin/streams-worker`.
     pub(super) fn arguments(&self) -> Vec<String> {
         let Self { app, id, input, output, guarantee, .. } = self;
         crate::driver::words(&format!(

@@ -16,7 +16,7 @@ use super::topics::{POLL, Topics};
 
 pub(super) const WARM_UP: Duration = Duration::from_secs(2);
 pub(super) const COUNTED: Duration = Duration::from_secs(5);
-/// How long after the last bid its result may come.
+/// Timeout for the last bid's result.
 const TIMEOUT: Duration = Duration::from_secs(30);
 const TICK: Duration = Duration::from_millis(1);
 /// Number of distinct bids, sent in a cycle.
@@ -26,7 +26,7 @@ const KAFKA_SETTINGS: &str = "linger.ms=5\n";
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Latency {
-    /// Records a second that the producer has reached.
+    /// Achieved producer rate, in records per second.
     pub(super) rate: f64,
     pub(super) p50_ms: f64,
     pub(super) p99_ms: f64,

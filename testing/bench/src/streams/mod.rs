@@ -2,7 +2,7 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `options`, `rows` | what is measured |
+//! | `options`, `rows` | options and workloads |
 //! | `input`, `nexmark` | seeded records |
 //! | `topics`, `digest` | filling, watching and reading topics; whether results agree |
 //! | `job`, `programs`, `worker` | a run of an app; the process that runs it (`bin/streams-worker`, `vltava streams`, `drivers/streams`) |

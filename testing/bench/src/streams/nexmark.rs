@@ -1,9 +1,9 @@
-//! Nexmark's auction site (Tucker, Tufte, Papadimos and Maier), with the proportions that Apache
-//! Beam's suite has made usual: of 50 events one is a person of about 200 bytes, three are auctions
-//! of 500 and 46 are bids of 100; 10,000 come in a second of event time.
+//! Nexmark's auction events (Tucker, Tufte, Papadimos and Maier), with Apache Beam's proportions.
+//! Every 50 events comprise one person (about 200 bytes), three auctions (500) and 46 bids (100).
+//! There are 10,000 events per second of event time.
 //!
-//! A bid's key is its auction. An event refers only to those of an earlier millisecond, so that the
-//! result of a join with a table does not depend on how ties are broken.
+//! Bids are keyed by auction. An event refers only to events of an earlier millisecond, so table
+//! joins do not depend on tie-breaking.
 
 use bytes::Bytes;
 use fastrand::Rng;

@@ -1,5 +1,3 @@
-//! Command-line options.
-
 use clap::ValueEnum;
 
 use super::job::{Guarantee, System};
@@ -62,7 +60,6 @@ impl Options {
         self.system.is_empty() || self.system.contains(&system)
     }
 
-    /// Filters `systems` to the selected ones.
     pub(super) fn among(&self, systems: &[System]) -> Vec<System> {
         systems.iter().copied().filter(|system| self.runs(*system)).collect()
     }

@@ -45,7 +45,7 @@ impl fmt::Display for Cost {
     }
 }
 
-/// Each list has a figure for each run.
+/// Each list has one value per run.
 #[derive(Debug)]
 pub(crate) struct Report {
     pub(super) choice: Options,
@@ -69,7 +69,7 @@ impl Report {
         }
     }
 
-    /// `options` are those that all parts have.
+    /// `options` holds the options common to all parts.
     pub(crate) fn section(&self, options: &str) -> Option<Section> {
         let parts = [
             (throughput_method(), tables::throughput(self)),

@@ -25,11 +25,11 @@ pub(super) const LOOKUPS: u64 = 1_000;
 const TIMEOUT: Duration = Duration::from_secs(600);
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(50);
-/// The broker's cleaner would take a core meanwhile, and find nothing to remove.
+/// Avoids log cleaning, which would use a core and remove nothing.
 const CHANGELOG: [(&str, &str); 2] =
     [("cleanup.policy", "compact"), ("min.compaction.lag.ms", "86400000")];
 
-/// Key and value of a row. Keys are all different, and in no order.
+/// Returns a row's key and value. Keys are unique and unordered.
 fn row(text: &Bytes, number: u64) -> (Bytes, Bytes) {
     let mixed = number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     let length = ROW_BYTES as usize - KEY_BYTES;

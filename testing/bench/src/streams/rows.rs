@@ -9,10 +9,9 @@ pub(super) struct Row {
     /// The app's name in both workers.
     pub(super) app: &'static str,
     pub(super) input: Input,
-    /// How many are generated: enough for 2 CPU seconds of a warm Kafka Streams. Rows with the same
-    /// input and number share topics.
+    /// Enough records for 2 CPU seconds of a warm Kafka Streams. Rows with the same input and count
+    /// share topics.
     pub(super) records: u64,
-    /// The topics of the input that it reads.
     pub(super) reads: &'static [&'static str],
     pub(super) compare: Compare,
 }

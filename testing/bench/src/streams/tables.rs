@@ -1,5 +1,3 @@
-//! The tables of the report.
-
 use std::collections::BTreeMap;
 
 use clap::ValueEnum;
@@ -22,7 +20,6 @@ fn of<K: Ord, T>(runs: &BTreeMap<K, Vec<T>>, key: K, part: impl Fn(&T) -> f64) -
     runs.get(&key).into_iter().flatten().map(part).collect()
 }
 
-/// The rows that `system` has run.
 fn measured(report: &Report, system: System) -> impl Iterator<Item = (&'static str, Guarantee)> {
     let all = Guarantee::value_variants().iter();
     all.flat_map(|guarantee| rows::ALL.map(|row| (row.name, *guarantee)))

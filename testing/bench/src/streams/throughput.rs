@@ -18,8 +18,8 @@ pub(super) const FIRST_WARM_UP: Duration = Duration::from_secs(15);
 /// Infrequent, because status requests cost the worker CPU time.
 const STATUS_EVERY: Duration = Duration::from_secs(1);
 
-/// A system's figures get into the report unless it has failed, or its results differ from those of
-/// the first.
+/// Reports each system's measurements, unless it fails or its output differs from the first
+/// system's.
 pub(super) fn measure(
     stage: &mut Stage<'_>,
     row: &Row,
@@ -122,7 +122,7 @@ fn finished(
     Ok(None)
 }
 
-/// A partition that is written in transactions ends with a marker, which need not be committed.
+/// Allows for a trailing transaction marker, whose offset need not be committed.
 fn is_all_read(committed: &Offsets, ends: &Offsets, guarantee: Guarantee) -> bool {
     ends.iter().all(|(id, end)| {
         let has_marker = guarantee == Guarantee::ExactlyOnce && id.topic.ends_with("-repartition");

@@ -55,7 +55,7 @@ pub(super) struct Worker {
 }
 
 impl Worker {
-    /// Returns once it answers at `port`.
+    /// Starts the worker and waits until it responds on `port`.
     pub(super) fn spawn(
         command: Command,
         port: u16,
@@ -150,7 +150,7 @@ impl Worker {
         eprintln!("{}", lines[lines.len().saturating_sub(LAST_LINES)..].join("\n"));
     }
 
-    /// Lets a profiler around the worker finish its file.
+    /// Stops the worker and lets any profiler finish writing its output.
     pub(super) fn stop(mut self) -> Result<()> {
         self.signal(Signal::TERM)?;
         self.process.wait_for_end()

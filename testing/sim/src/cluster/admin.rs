@@ -1,15 +1,7 @@
-//! [`Admin`]: creates topics, writes numbers into the metadata, puts voters with new disks in again.
+//! A simulated administrator. It manages topics, configs, reassignments, elections and broker
+//! membership, and writes unique numbers (notes) to the metadata to detect lost writes.
 //!
-//! Administrative changes: reassignments, elections and broker membership.
-//!
-//! Runtime changes of `min.insync.replicas`.
-//!
-//! An administrator that deletes and recreates a topic while it is in use.
-//!
-//! The desired voter set of the metadata quorum, which the administrator reconciles one voter at a
-//! time.
-//!
-//! Dynamic configs of new-protocol groups.
+//! It reconciles the quorum's voter set one voter at a time, re-adding voters with replaced disks.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -40,14 +32,13 @@ pub(super) const SHORTEST_SESSION_MS: u64 = 900;
 const SESSION: &str = "consumer.session.timeout.ms";
 const INTERVAL: &str = "consumer.assignment.interval.ms";
 
-/// A simulated administrator.
 #[derive(Debug, Default)]
 pub(super) struct Admin {
     next_id: u64,
     next_note: u64,
     /// Note numbers by request id.
     notes: BTreeMap<u64, u64>,
-    /// The first number that was written after everything was healed.
+    /// The first note number written after healing.
     pub(super) after_healing: u64,
 }
 

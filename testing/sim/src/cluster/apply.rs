@@ -1,14 +1,8 @@
-//! Applies committed metadata, mirroring `broker::cluster::metadata` and
-//! `broker::partition::registry`.
+//! Applies committed metadata to a broker's replicas: opens and removes logs, and changes roles.
+//! Mirrors `broker::cluster::metadata` and `broker::partition::registry`.
 //!
-//! Opening logs and handling open failures.
-//!
-//! Replicas with missing or unreadable logs, modelled on `broker::partition::lost`. They withdraw
-//! by proposing an ISR without themselves.
-//!
-//! Removal of unassigned replicas and directories, mirroring `broker::partition::registry`.
-//!
-//! Leader and follower transitions.
+//! As in `broker::partition::lost`, a replica with a missing or unreadable log withdraws by
+//! proposing an ISR without itself.
 
 use std::sync::Arc;
 
@@ -120,7 +114,6 @@ fn worst(errors: Vec<DiskError>) -> Result<(), DiskError> {
 }
 
 impl World {
-    /// Applies the latest image.
     pub(super) fn apply(&mut self, machine: usize) -> Result<(), String> {
         let early = self.has(Mistake::OpensBeforeRegistered);
         let noted = self.has(Mistake::EpochNotedUnflushed);

@@ -1,23 +1,17 @@
-//! [`Bug`]: planted bugs that the simulation must detect.
+//! Injected bugs that the simulation must detect.
 
 use super::Scenario;
 use super::mistake::Mistake;
 
-/// A deliberately planted bug.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bug {
-    /// A bug in a partition replica.
     Replica(replica::Planted),
-    /// A bug in the controller.
     Controller(quorum::controller::Planted),
-    /// A bug in the metadata quorum.
     Quorum(quorum::raft::Planted),
-    /// A bug in the surrounding broker code.
     Broker(Mistake),
 }
 
 impl Bug {
-    /// Returns all bugs.
     pub fn all() -> Vec<Bug> {
         let replica = replica::Planted::ALL.into_iter().map(Bug::Replica);
         let controller = quorum::controller::Planted::ALL.into_iter().map(Bug::Controller);

@@ -1,9 +1,8 @@
-//! [`Checker`]: checks the safety invariants.
+//! Safety checks: committed records survive, and a recreated topic inherits nothing from its
+//! predecessor.
 //!
-//! Checks that every eligible leader has all committed records. Runs on commit, metadata change and
-//! log open, so detection needs no election.
-//!
-//! [`TopicChecker`]: a recreated topic inherits nothing from its predecessor.
+//! Every eligible leader must have all committed records. This is checked on commit, metadata
+//! change and log open, so detecting a violation needs no election.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +26,6 @@ use super::{CHURN_TOPIC, Mistake};
 use crate::metadata_check::MetadataChecker;
 use crate::quorum::check::Checker as Notes;
 
-/// Tracks the run's history and checks its invariants.
 #[derive(Debug, Default)]
 pub(super) struct Checker {
     /// Checks that metadata has a single history.
@@ -176,7 +174,7 @@ impl Checker {
         self.partitions.get(key).is_some_and(History::has_lost)
     }
 
-    /// The sequence after that of a producer's last committed batch in a partition.
+    /// Returns the sequence number following a producer's last committed batch.
     pub(super) fn next_sequence(&self, key: &Key, producer: (i64, i16)) -> Option<i32> {
         self.partitions.get(key)?.next_sequence(producer)
     }
@@ -227,7 +225,6 @@ impl Checker {
         Err(format!("producer id {id} is given to two producers"))
     }
 
-    /// Counts leader elections across all partitions.
     pub(super) fn elections(&self) -> u32 {
         self.partitions.values().map(|of| of.epochs.len() as u32).sum()
     }
@@ -276,7 +273,6 @@ impl TopicChecker {
         Ok(())
     }
 
-    /// Returns a lower bound on the number of deleted topics.
     pub(super) fn deleted(&self) -> u32 {
         (self.ids.len() as u32).saturating_sub(1)
     }

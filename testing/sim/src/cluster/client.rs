@@ -1,4 +1,4 @@
-//! [`Client`]: a producer, consumer or group; what they have in common is how they find leaders.
+//! Metadata refresh and leader discovery shared by all simulated clients.
 
 use std::sync::Arc;
 
@@ -23,7 +23,6 @@ pub(super) const ANSWER_MS: u64 = 900;
 /// Maximum age of a client's metadata.
 const METADATA_MS: u64 = 400;
 
-/// A simulated client.
 pub(super) struct Client {
     pub(super) kind: Kind,
     pub(super) image: Option<Arc<MetadataImage>>,
@@ -31,7 +30,6 @@ pub(super) struct Client {
     pub(super) next_id: u64,
 }
 
-/// A client's role.
 pub(super) enum Kind {
     Producer(Producer),
     Consumer(Consumer),

@@ -1,4 +1,4 @@
-//! [`Consumer`]: reads every partition from its beginning, and compares what it is told.
+//! A consumer that reads every partition from the beginning and verifies the responses.
 
 use std::collections::BTreeMap;
 

@@ -1,12 +1,5 @@
-//! The metadata quorum and its active controller.
-//!
-//! A machine's part in the metadata quorum.
-//!
-//! Routing and handling of controller requests.
-//!
-//! Conversion of calls to controller commands and responses.
-//!
-//! Sends controller responses and checks that they reflect committed state.
+//! Drives each machine's metadata quorum node and routes requests to the active controller.
+//! Responses must reflect committed state.
 
 use std::sync::Arc;
 

@@ -1,15 +1,5 @@
-//! [`Coordinator`]: the groups of a partition of `__consumer_offsets`, as its leader keeps them.
-//!
-//! Handling of group member requests.
-//!
-//! JoinGroup and SyncGroup requests.
-//!
-//! Executes the outputs of [`groups::Coordinator`] (records, responses, deadlines), mirroring
-//! `broker::group`.
-//!
-//! Topic metadata for new-protocol groups, mirroring `broker::group::known`.
-//!
-//! Coordinator handling of new-protocol requests, modelled on `broker::group::consumers`.
+//! The group coordinator for one partition of `__consumer_offsets`, mirroring `broker::group`.
+//! Passes classic and new-protocol requests to [`groups::Coordinator`] and executes its outputs.
 
 use std::borrow::Cow;
 use std::collections::{BTreeSet, VecDeque};
@@ -74,9 +64,8 @@ pub(super) struct Coordinator {
     pub(super) migration: Migration,
     /// Set when the log tail cannot be committed. The shard holds only committed state.
     pub(super) read_only: bool,
-    /// Since when the log cannot be fully committed.
+    /// Time since which the log tail has been uncommittable.
     pub(super) since: Option<u64>,
-    /// When offsets expire next.
     pub(super) sweep_at: u64,
     pub(super) groups: Groups,
     /// Group wakeups, in the machine's local time.
@@ -88,7 +77,7 @@ pub(super) struct Coordinator {
     committed_end: i64,
     /// Offsets that are not yet visible, with their log positions.
     unseen: Vec<(i64, Offset)>,
-    /// The only group whose offsets it has to know, for the checks.
+    /// Restricts the offset checks to this group.
     pub(super) answers_for: Option<usize>,
     /// Offset expirations, for the checks.
     pub(super) expiries: Expiries,
@@ -98,7 +87,6 @@ pub(super) fn group_name(group: usize) -> Str {
     Str::from(format!("g{group}"))
 }
 
-/// Extracts the committed offset from a record.
 pub(super) fn offset_in(entry: &Entry) -> Option<Offset> {
     let Entry::Offset { group, partition, committed: Some(committed), .. } = entry else {
         return None;
@@ -108,7 +96,7 @@ pub(super) fn offset_in(entry: &Entry) -> Option<Offset> {
 }
 
 impl Coordinator {
-    /// `is_compacted`: records that a newer one has replaced may be missing.
+    /// If `is_compacted` is set, superseded records may be missing.
     pub(super) fn new(epoch: i32, is_compacted: bool) -> Self {
         Self {
             epoch,
@@ -220,7 +208,7 @@ impl Coordinator {
             || (self.is_compacted && place.is_some_and(is_replaced))
     }
 
-    /// Whether all that a group has written is committed.
+    /// Returns whether all of a group's writes are committed.
     pub(super) fn is_certain(&self, group: usize) -> bool {
         !self.groups.is_uncertain(&group_name(group), |_, _| true)
     }
@@ -246,7 +234,6 @@ fn unserved(ask: &Ask, error: ErrorCode) -> GroupAnswer {
     }
 }
 
-/// Builds a join request.
 pub(super) fn join(member_id: Str, fresh_member_id: Str) -> Join {
     Join {
         // Assigned by the coordinator.

@@ -1,12 +1,11 @@
-//! Checkpoints, and handling of full or failed disks.
+//! Flushes, checkpoints, retention, compaction and disk failure handling, with the broker's
+//! concurrency:
 //!
-//! Retention and checkpoints. As in `broker::partition::housekeeping`, a round iterates over a
-//! snapshot of the partitions, so topics may be deleted and recreated meanwhile.
-//!
-//! Partition flushes. As in `storage::Flusher`, only one thread flushes a partition at a time.
-//!
-//! Compaction of coordinator partitions and changelogs, mirroring `broker::partition::compaction`.
-//! It runs concurrently and its result is applied atomically.
+//! - Only one thread flushes a partition at a time (`storage::Flusher`).
+//! - Housekeeping iterates over a snapshot of the partitions, so topics may be deleted and
+//!   recreated during a pass (`broker::partition::housekeeping`).
+//! - Compaction runs concurrently and its result is applied atomically
+//!   (`broker::partition::compaction`).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -69,11 +68,10 @@ impl Process {
     }
 }
 
-/// A plan that has run.
 type Ran = (FlushPlan, Result<(), DiskError>);
 
-/// [`Mistake::FlushesAtOnce`]: runs `other` in the middle of `plan`, where that gives a file another name. Gives both in the order in
-/// which they end.
+/// Injects [`Mistake::FlushesAtOnce`] by running `other` when `plan` renames a file. Returns both
+/// in completion order.
 fn run_at_once(disk: &SimDisk, plan: FlushPlan, other: FlushPlan) -> Vec<Ran> {
     let run = |plan: FlushPlan| {
         let result = plan.run_at_once();
@@ -150,7 +148,7 @@ impl World {
         Ok(())
     }
 
-    /// [`Mistake::StaleCheckpoints`].
+    /// Injects [`Mistake::StaleCheckpoints`].
     pub(super) fn write_points(&mut self, machine: usize, points: Points) -> Result<(), String> {
         let Some(process) = self.process(machine) else { return Ok(()) };
         match process.log_dir.write_checkpoints(points) {
@@ -220,7 +218,7 @@ impl World {
         }
     }
 
-    /// Queues a flush of everything that is appended until it begins.
+    /// Queues a flush, which covers all records appended before it starts.
     pub(super) fn request_flush(&mut self, machine: usize, key: Key) {
         let Some(process) = self.process(machine) else { return };
         let Some(hosted) = process.partitions.get_mut(&key) else { return };
@@ -248,7 +246,6 @@ impl World {
         Ok(())
     }
 
-    /// Completes a flush.
     pub(super) fn flushed(&mut self, machine: usize, key: Key) -> Result<(), String> {
         let retries = self.has(Mistake::FailedSyncRetried);
         let disk = self.machines[machine].disk.clone();

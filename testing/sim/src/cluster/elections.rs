@@ -1,4 +1,4 @@
-//! [`Elections`]: which leaders were elected although others had more.
+//! Validates leader elections and tracks unclean ones.
 
 mod partition;
 
@@ -24,7 +24,7 @@ pub(super) struct Elections {
     asked: BTreeSet<Key>,
     /// Partitions with no eligible leader and no committed records, where any election is safe.
     empty: BTreeSet<Key>,
-    /// The data's topic has `unclean.leader.election.enable`.
+    /// Whether the data topic sets `unclean.leader.election.enable`.
     pub(super) data_takes_any: bool,
     data_topics: BTreeSet<Uuid>,
     /// The disk that each broker has registered with.
@@ -150,7 +150,6 @@ impl Elections {
         self.unclean.get(key).copied().filter(|unclean| *unclean <= epoch)
     }
 
-    /// Counts the partitions that had an unclean election.
     pub(super) fn unclean_count(&self) -> u32 {
         self.unclean.len() as u32
     }

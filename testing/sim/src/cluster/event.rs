@@ -1,4 +1,4 @@
-//! [`Event`] and [`Task`]: what happens, and what a process does by the clock.
+//! Simulation events and scheduled process tasks.
 
 use quorum::raft::NoAnswer;
 

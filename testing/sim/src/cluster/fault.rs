@@ -1,4 +1,4 @@
-//! [`Fault`]: what goes wrong in a run, and what people change meanwhile; and how often, scenario by scenario.
+//! Faults and administrative actions, and their weights in each scenario.
 
 use Fault::*;
 
@@ -10,14 +10,14 @@ pub(super) enum Fault {
     Kill,
     /// A process is killed between two disk calls. The page cache keeps unsynced writes.
     KillInCall,
-    /// The power of one machine fails.
+    /// One machine loses power.
     Power,
-    /// The power fails everywhere, or in half of the machines.
+    /// All or half of the machines lose power.
     AllPower,
-    /// The power fails everywhere, and one machine comes back with an empty disk before the others
-    /// have opened their logs.
+    /// All machines lose power, and one restarts with an empty disk before the others open their
+    /// logs.
     PowerAndDisk,
-    /// The power fails between two calls on the disk.
+    /// A machine loses power between two disk calls.
     PowerInCall,
     /// A group of machines is partitioned from the rest.
     Split,
@@ -26,9 +26,9 @@ pub(super) enum Fault {
     /// A process is paused and resumed.
     Pause,
     Clock,
-    /// A machine comes back with an empty disk.
+    /// A machine restarts with an empty disk.
     LostDisk,
-    /// A machine comes back with an old copy of its disk.
+    /// A machine restarts with an old copy of its disk.
     OldDisk,
     /// The metadata directory is emptied, but the disk's identity file remains.
     EmptiedFolder,
@@ -36,7 +36,6 @@ pub(super) enum Fault {
     RemovedFolders,
     /// A follower loses its disk while its message is in flight.
     Ambush,
-    /// A disk is nearly full.
     FullDisk,
     /// Writes are lost and the next sync fails.
     FailedSync,
@@ -50,14 +49,14 @@ pub(super) enum Fault {
     Elect,
     /// An unclean leader election is requested.
     Unclean,
-    /// The controller resigns, or hands over.
+    /// The controller resigns or transfers leadership.
     Resign,
     /// A topic is deleted and possibly recreated immediately.
     Delete,
     AddPartition,
     /// `min.insync.replicas` changes for a topic, for the cluster, or in the static config.
     Minimum,
-    /// A broker is unregistered, and comes back.
+    /// A broker is unregistered and then rejoins.
     Unregister,
     /// The voter set changes.
     Voters,

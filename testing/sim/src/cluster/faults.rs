@@ -1,34 +1,18 @@
-//! Selection of the next fault and its target.
+//! Injects process, disk, clock and network faults. A disk is wiped only if other replicas have its
+//! data.
 //!
-//! Decides when a machine can safely lose its data.
+//! Targeted faults force races that random ones rarely hit:
 //!
-//! Lost, full, slow and stale disks.
-//!
-//! Removed or unreadable partition directories.
-//!
-//! Network faults.
-//!
-//! Isolates a leader from its followers until it is the only ISR member.
-//!
-//! Leader eligibility (KIP-966) depends on broker registrations and on `min.insync.replicas`, which
-//! may differ between leader and controller. Random faults rarely change either at the critical
-//! moment.
-//!
-//! [`Ambush`]: something that was said arrives when it is true no more.
-//!
-//! Targeted message delays for races that random faults rarely hit. A follower's messages must not
-//! count for a later incarnation with an empty disk (KIP-903), and a leader's stale request must
-//! not apply after a newer one.
-//!
-//! A broker that applies metadata late, as if opening many logs.
-//!
-//! It may miss an entire leader epoch and lead again with stale follower state. Random faults
-//! rarely cause this, so the leader changes are forced.
-//!
-//! [`Heir`]: a replica with unique records leads, and is replaced before they are fetched.
-//!
-//! The interim leader's extra records are uncommitted, so serving them would expose data that is
-//! later lost. Random faults rarely keep them unreplicated long enough to be read.
+//! - [`Alone`] isolates a leader until it is the only ISR member. Leader eligibility (KIP-966)
+//!   depends on registrations and `min.insync.replicas`, on which leader and controller may
+//!   disagree.
+//! - [`Ambush`] delays a message until it is stale. A follower's messages must not count for a
+//!   later incarnation with an empty disk (KIP-903), and a leader's old request must not apply
+//!   after a newer one.
+//! - Delayed metadata makes a broker miss an entire leader epoch and lead again with stale follower
+//!   state.
+//! - [`Heir`] briefly elects a replica with unreplicated records. It must not serve them, because
+//!   they are later lost.
 
 use std::sync::Arc;
 
@@ -218,7 +202,7 @@ impl World {
         }
     }
 
-    /// The power fails everywhere, or in half of the machines.
+    /// Cuts power to all or half of the machines.
     pub(super) fn lose_power(&mut self) {
         if self.healed {
             return;

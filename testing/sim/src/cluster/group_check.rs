@@ -1,10 +1,9 @@
-//! [`GroupChecker`]: checks group invariants.
+//! Checks group invariants:
 //!
-//! [`Owners`]: who has which partition in groups with the new protocol.
-//!
-//! [`Positions`]: what groups are told of their offsets never goes back behind what was acknowledged.
-//!
-//! [`Expiries`]: an offset is forgotten when it has been committed, and its group empty, for long enough, or its topic is gone.
+//! - A partition has at most one owner per generation or epoch.
+//! - A fetched offset is never older than the last acknowledged commit.
+//! - An offset is removed only if its topic is deleted, or the retention period has elapsed since
+//!   both its commit and the group becoming empty.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,12 +27,11 @@ pub(super) const RETENTION_MS: i64 = 400;
 /// A generation as observed by its members.
 #[derive(Debug, Default)]
 struct Generation {
-    /// When the first member was given its partitions.
+    /// Time at which the first member received its assignment.
     told_at: u64,
     assigned: BTreeMap<Str, Vec<i32>>,
 }
 
-/// Tracks group history and checks its invariants.
 #[derive(Debug, Default)]
 pub(super) struct GroupChecker {
     /// By group and generation.
@@ -43,7 +41,7 @@ pub(super) struct GroupChecker {
     /// Ownership in new-protocol groups.
     pub(super) owners: Owners,
     pub(super) positions: Positions,
-    /// Assignments that members were given.
+    /// Number of assignments sent.
     pub(super) count: u32,
 }
 

@@ -1,13 +1,7 @@
-//! Offset commits and fetches through [`groups::Coordinator`], modelled on
-//! `broker::group::offsets`.
-//!
-//! Removes expired offsets and those of deleted topics, as `broker::group` does with
+//! Commits, fetches and expires group offsets, including transactional ones, through
 //! [`groups::Coordinator`].
 //!
-//! Read-only mode for a coordinator that cannot commit its log tail, modelled on
-//! `broker::group::load`.
-//!
-//! Transactional offset commits, modelled on `broker::group::transactional`.
+//! As in `broker::group`, a coordinator that cannot commit its log tail becomes read-only.
 
 use std::sync::Arc;
 

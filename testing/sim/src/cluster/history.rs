@@ -1,4 +1,4 @@
-//! [`History`]: what has been committed in a partition, and by whom.
+//! A partition's committed batches and the leaders that committed them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -9,7 +9,6 @@ use super::coordinator::Offset;
 use super::hosted::Hosted;
 use super::keyed::Keyed;
 
-/// A batch that a leader has committed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Committed {
     next: i64,
@@ -20,7 +19,6 @@ struct Committed {
     producer: Option<((i64, i16), i32)>,
 }
 
-/// The observed history of a partition.
 #[derive(Debug, Default)]
 pub(super) struct History {
     /// By first offset.
@@ -33,7 +31,7 @@ pub(super) struct History {
     /// Whether the topic may have been recreated, with transactional producers continuing their
     /// sequences.
     pub(super) is_recreated: bool,
-    /// The next sequence of each producer in each epoch, and where its last batch is.
+    /// Next sequence number and last batch offset, by producer id and epoch.
     sequences: BTreeMap<(i64, i16), (i32, i64)>,
     /// Acknowledged offset commits, each with a lower bound on its epoch.
     pub(super) offsets: BTreeSet<(Offset, i32)>,
@@ -55,7 +53,7 @@ impl History {
         self.unclean_epoch > 0
     }
 
-    /// The sequence after that of a producer's last committed batch.
+    /// Returns the sequence number following a producer's last committed batch.
     pub(super) fn next_sequence(&self, producer: (i64, i16)) -> Option<i32> {
         self.sequences.get(&producer).map(|(next, _)| *next)
     }
@@ -70,7 +68,7 @@ impl History {
         self.marks.insert(leadership, mark).unwrap_or(0)
     }
 
-    /// As [`History::commit`], where old records may be compacted away.
+    /// Like [`History::commit`], for a compacted partition.
     pub(super) fn commit_keyed(&mut self, batch: &Batch, epoch: i32) -> Result<(), String> {
         if batch.header().base_offset < self.end {
             return self.keyed.has(batch);
@@ -132,7 +130,7 @@ impl History {
         Err(format!("{got} of producer {} is there {kind} (next is {next})", header.producer_id))
     }
 
-    /// Whether a batch is committed at an offset, or was before an unclean election lost it.
+    /// Checks that a batch was committed at `base`, even if an unclean election later lost it.
     pub(super) fn has(&self, base: i64, crc: u32) -> Result<(), &'static str> {
         match self.committed.get(&base) {
             Some(known) if known.crc == crc => Ok(()),

@@ -1,8 +1,4 @@
-//! [`Hosted`]: a partition's replica in a process, and who waits for it.
-//!
-//! Reads from a replica's log.
-//!
-//! Operations waiting for records to be committed.
+//! A hosted replica: appends, reads and operations waiting for a commit.
 
 use std::cell::Cell;
 
@@ -24,7 +20,6 @@ use super::coordinator::Coordinator;
 use super::message::Key;
 use super::transaction_coordinator::Transactions;
 
-/// A partition in a process.
 #[derive(Debug)]
 pub(super) struct Hosted {
     pub(super) topic: String,
@@ -50,7 +45,6 @@ pub(super) struct Hosted {
     pub(super) led_from: (i32, i64),
 }
 
-/// The result of an append.
 #[derive(Debug)]
 pub(super) enum Appended {
     New { base: i64, end: i64, changed: replica::Changed },
@@ -75,7 +69,6 @@ impl Appended {
     }
 }
 
-/// Maps a sequence error to its error code.
 pub(super) fn refusal(error: SequenceError) -> ErrorCode {
     match error {
         SequenceError::OldEpoch { .. } => ErrorCode::INVALID_PRODUCER_EPOCH,

@@ -1,4 +1,4 @@
-//! [`Keyed`]: what is committed in a compacted partition. Old records of a key may go, and the newest may not.
+//! The committed history of a compacted partition. Compaction must retain each key's latest record.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use super::coordinator::{Offset, offset_in};
 /// A record's key and value.
 type Said = (Option<Bytes>, Option<Bytes>);
 
-/// Where a record is: its key and its offset.
+/// A record's key and offset.
 pub(super) type Place = (Bytes, i64);
 
 #[derive(Debug, Default)]
@@ -20,13 +20,12 @@ pub(super) struct Keyed {
     newest: BTreeMap<Option<Bytes>, i64>,
     /// The first record of each offset that groups have committed.
     places: BTreeMap<Offset, Place>,
-    /// Records of transactions that are not committed, by producer; those of aborted ones stay.
+    /// Offsets of records in open or aborted transactions, by producer.
     undecided: BTreeMap<i64, Vec<i64>>,
     aborted: BTreeSet<i64>,
 }
 
 impl Keyed {
-    /// Records a newly committed batch.
     pub(super) fn commit(&mut self, batch: &Batch) -> Result<(), String> {
         let header = batch.header();
         if let Some(marker) = TransactionMarker::of(batch) {
@@ -49,7 +48,7 @@ impl Keyed {
         Ok(())
     }
 
-    /// Where a group's offset was committed first.
+    /// Returns the first record that committed a group's offset.
     pub(super) fn place(&self, offset: &Offset) -> Option<&Place> {
         self.places.get(offset)
     }

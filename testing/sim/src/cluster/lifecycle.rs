@@ -1,8 +1,5 @@
-//! Registration, catch-up, unfencing, heartbeats and controlled shutdown, mirroring
-//! `broker::cluster::lifecycle`.
-//!
-//! Controlled shutdown, modelled on `broker::cluster::lifecycle`: transfers leadership, then closes
-//! the logs.
+//! Broker registration, catch-up, unfencing and heartbeats, mirroring `broker::cluster::lifecycle`.
+//! A controlled shutdown transfers leadership before closing the logs.
 
 use storage::Writes;
 

@@ -1,12 +1,5 @@
-//! [`Machine`]: a disk and clocks, and the process that runs on it.
-//!
-//! Process startup from on-disk state.
-//!
-//! Startup of a machine's metadata quorum node.
-//!
-//! [`Process`]: a broker, voter or observer of the quorum, that runs on a machine.
-//!
-//! Machine and process startup and crashes.
+//! A machine's disk and clocks, and the startup and crashes of its broker process. The process
+//! recovers from disk and joins the metadata quorum as a voter or observer.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -65,7 +58,6 @@ pub(super) struct Machine {
     pub(super) behind_until: u64,
     /// Offset of the last image published by this process's quorum node.
     pub(super) published: u64,
-    /// Duration of a sync.
     pub(super) sync_ms: u64,
     /// A monotonic clock that may drift.
     pub(super) time: MachineClock,
@@ -345,7 +337,7 @@ pub(super) struct Process {
     pub(super) fetchers: BTreeMap<i32, Fetcher>,
     pub(super) calls: BTreeMap<u64, PendingCall>,
     pub(super) polls: Vec<Poll>,
-    /// Markers that coordinators here have sent.
+    /// Markers sent by this broker's coordinators.
     pub(super) marking: BTreeMap<u64, Marking>,
     /// Appends awaiting transaction verification.
     pub(super) verifying: BTreeMap<u64, Verifying>,

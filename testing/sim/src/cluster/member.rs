@@ -1,4 +1,4 @@
-//! [`Member`]: of a consumer group. It joins, takes partitions, commits offsets, and goes now and then.
+//! A classic-protocol group member that joins, commits offsets and occasionally leaves.
 
 use std::collections::BTreeMap;
 

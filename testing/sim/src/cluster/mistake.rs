@@ -1,8 +1,7 @@
-//! [`Mistake`]: what a broker does wrong around its state machines.
+//! Bugs injected into the broker code that drives the state machines.
 
 use storage::planted::FirstSync;
 
-/// A bug injected into the broker code that drives the state machines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mistake {
     /// A produce with acks=all is acknowledged after only the leader's append.
@@ -11,7 +10,7 @@ pub enum Mistake {
     GroupAnswersEarly,
     /// A new leader lacks the producer state of replicated records.
     ProducersForgotten,
-    /// A group's coordinator serves before it has loaded what its predecessor wrote.
+    /// A group coordinator serves requests before loading its log.
     CoordinatorServesUnloaded,
     /// A node that needs pruned records receives no snapshot.
     NoSnapshots,
@@ -127,7 +126,6 @@ pub enum Mistake {
 }
 
 impl Mistake {
-    /// All variants.
     pub const ALL: [Mistake; 58] = [
         Mistake::AnswersBeforeCommit,
         Mistake::GroupAnswersEarly,

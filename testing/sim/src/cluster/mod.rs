@@ -4,7 +4,7 @@
 //!
 //! | file | purpose |
 //! |---|---|
-//! | `scenario`, `plan`, `transaction_plan`, `bug`, `mistake` | [`Scenario`]: a run's faults; cluster settings; [`Bug`]: injected bugs |
+//! | `scenario`, `plan`, `transaction_plan`, `bug`, `mistake` | run settings and injected bugs |
 //! | `world`, `event`, `report` | simulated time, the event loop and its statistics |
 //! | `machine`, `lifecycle` | disks, clocks, and broker startup, registration and shutdown |
 //! | `controller`, `apply` | the metadata quorum, and applying its images to replicas |

@@ -1,4 +1,4 @@
-//! [`Plan`]: how a run's cluster is made, and who uses it.
+//! Cluster and workload settings of a run.
 
 use groups::Migration;
 use protocol::Str;
@@ -30,7 +30,6 @@ pub(super) struct Plan {
     pub(super) segment_bytes: u32,
     /// Maximum duration of a sync.
     pub(super) sync_ms: u64,
-    /// One machine stays down after everything else is healed.
     pub(super) absence: Absence,
     pub(super) data_partitions: i32,
     /// Replication throttle for out-of-sync replicas.
@@ -46,7 +45,7 @@ pub(super) struct Plan {
     pub(super) lax: Option<usize>,
     /// Whether topics set the minimum explicitly instead of inheriting the static config.
     pub(super) topics_say_min_isr: bool,
-    /// Leaders may be elected that lack committed records.
+    /// Whether unclean leader elections are allowed.
     pub(super) unclean: bool,
     pub(super) flush_before_ack: bool,
     /// Whether the offsets topic is compacted.
@@ -69,19 +68,19 @@ pub(super) struct Plan {
     pub(super) transactions: TransactionPlan,
     /// The topics of a Streams app, each with [`super::APP_PARTITIONS`].
     pub(super) app_topics: Vec<Str>,
-    /// The longest pause between two faults.
+    /// Maximum interval between faults.
     pub(super) fault_every_ms: u64,
-    /// The longest pause between two changes of the metadata that concern no partition.
+    /// Maximum interval between metadata writes unrelated to partitions.
     pub(super) note_every_ms: u64,
 }
 
-/// Whether a machine is missing after everything else is healed.
+/// Whether a machine stays down after healing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Absence {
     None,
-    /// It comes back after a while.
+    /// The machine restarts late.
     Straggler,
-    /// It never comes back.
+    /// The machine is permanently lost.
     Gone,
 }
 
@@ -190,7 +189,7 @@ impl Plan {
             && ([OFFSETS_TOPIC, TRANSACTIONS_TOPIC].contains(&topic) || is_changelog(topic))
     }
 
-    /// Whether the data's topic has `unclean.leader.election.enable`.
+    /// Returns whether the data topic sets `unclean.leader.election.enable`.
     pub(super) fn takes_any_leader(&self) -> bool {
         self.scenario == Scenario::AnyLeader
     }

@@ -1,4 +1,5 @@
-//! [`Producer`]: idempotent, with acks=all; sends again with the same sequence until it is told.
+//! An idempotent producer (acks=all) that retries each batch with the same sequence number until it
+//! is acknowledged.
 
 use std::collections::VecDeque;
 
@@ -12,10 +13,9 @@ use super::message::{Call, Message, Reply};
 use super::plan::Plan;
 use super::world::World;
 
-/// Batches to each partition after everything is healed.
+/// Batches to send to each partition after healing.
 const LAST_BATCHES: u32 = 5;
 
-/// An idempotent producer.
 pub(super) struct Producer {
     id: Option<i64>,
     asked: Option<(u64, u64)>,
@@ -30,7 +30,7 @@ struct Lane {
     next_sequence: i32,
     queue: VecDeque<Out>,
     written: usize,
-    /// The sequence after the last that was acknowledged; 0 before the first.
+    /// The sequence number following the last acknowledged one, initially 0.
     acknowledged: i32,
     /// Offset of the last acknowledged batch.
     acknowledged_at: i64,

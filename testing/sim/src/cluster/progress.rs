@@ -1,6 +1,4 @@
-//! Liveness checks after healing.
-//!
-//! Clears all faults, optionally leaving one machine down.
+//! Heals all faults, optionally leaving one machine down, and checks liveness.
 
 use protocol::Str;
 

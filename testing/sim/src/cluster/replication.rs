@@ -1,16 +1,8 @@
-//! Replication between leaders and followers.
+//! Follower fetches, truncation, ISR changes and throttling, mirroring `broker::replication` and
+//! `broker::throttle`.
 //!
-//! Follower fetching, mirroring `broker::replication::fetcher`: one request in flight per leader.
-//!
-//! Follower handling of fetch responses.
-//!
-//! Follower log truncation and reset. As in `broker::partition::following`, the lock is released
-//! between steps, so other events may interleave.
-//!
-//! Sends ISR changes to the controller, mirroring `broker::replication::isr`.
-//!
-//! Replication throttling. Applies the decisions of [`replica::throttle`] as `broker::throttle`
-//! does.
+//! A follower has one request in flight per leader. As in `broker::partition::following`,
+//! truncation releases the lock between steps, so other events may interleave.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -1,6 +1,5 @@
-//! [`Report`]: the results of a run.
+//! Statistics of a run.
 
-/// Statistics of a run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Report {
     /// Acknowledged batches and offset commits.
@@ -19,7 +18,6 @@ pub struct Report {
     pub deaths: u32,
     /// Controlled broker shutdowns.
     pub stops: u32,
-    /// Disks that were lost.
     pub lost_disks: u32,
     /// Disks too full to append a record.
     pub full_disks: u32,
@@ -27,15 +25,12 @@ pub struct Report {
     pub removed_folders: u32,
     /// Disks restored from old backups.
     pub old_disks: u32,
-    /// Topics that were deleted.
     pub deleted_topics: u32,
-    /// Partitions that were added to topics.
     pub added_partitions: u32,
     /// Times a replica was throttled.
     pub held_back: u32,
     /// Groups of segments that were compacted.
     pub compacted: u32,
-    /// Logs that were truncated.
     pub truncations: u32,
     /// Requested reassignments.
     pub reassignments: u32,
@@ -43,16 +38,13 @@ pub struct Report {
     pub unclean_elections: u32,
     /// Changes of `min.insync.replicas`.
     pub minimums: u32,
-    /// Brokers that were unregistered.
     pub unregistered: u32,
     /// Messages that arrived.
     pub messages: u64,
-    /// Simulated duration of the run.
     pub simulated_ms: u64,
 }
 
 impl Report {
-    /// Adds another run's statistics.
     pub fn add(&mut self, other: &Report) {
         self.acknowledged += other.acknowledged;
         self.transactions += other.transactions;

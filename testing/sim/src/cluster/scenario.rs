@@ -1,6 +1,5 @@
-//! [`Scenario`]: the focus of a run.
+//! Scenarios, which select the faults injected in a run.
 
-/// The faults injected in a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Scenario {
     /// Processes are killed, leaders first.

@@ -1,8 +1,5 @@
-//! Handling of follower and client requests, including delayed responses.
-//!
-//! Appends, and requests waiting for them to commit.
-//!
-//! Follower fetches and long polling.
+//! Handles client and follower requests, delaying responses until appends commit or fetches have
+//! data.
 
 use std::sync::Arc;
 

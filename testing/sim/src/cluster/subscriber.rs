@@ -1,15 +1,9 @@
-//! [`Subscriber`]: a consumer in a group with the new protocol. It has the partitions that the coordinator gives it, commits their
-//! offsets, and occasionally leaves, sometimes silently. In some groups it switches protocols when
-//! it rejoins.
+//! A new-protocol group member that commits offsets for its partitions and occasionally leaves,
+//! sometimes silently. In some groups it switches protocols when it rejoins. With the classic
+//! protocol, it revokes all partitions before joining, like most older consumers.
 //!
-//! Requests and response handling of a [`super::subscriber::Subscriber`].
-//!
-//! A [`Subscriber`] that uses the classic protocol. Like most older consumers, it revokes all
-//! partitions before joining.
-//!
-//! Subscribers as streams group members. The application has one stateless subtopology on the data
-//! topic, so each task is a partition and all consumer group checks apply. Heartbeats are
-//! translated at the coordinator.
+//! For streams groups, heartbeats are translated at the coordinator. The app has one stateless
+//! subtopology on the data topic, so each task is a partition and all consumer group checks apply.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 

@@ -1,4 +1,4 @@
-//! [`TransactionChecker`]: checks transaction invariants.
+//! Checks transaction invariants.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use super::message::Key;
 /// A record's workload partition and its number in the transaction.
 type Record = (i32, u32);
 
-/// A transaction, as its producer and the readers know it.
+/// A transaction as observed by its producer and the readers.
 #[derive(Debug, Default)]
 struct Known {
     /// Number of the transactional id.

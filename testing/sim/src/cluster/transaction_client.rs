@@ -1,11 +1,5 @@
-//! [`Transactor`]: a transactional producer, one request after the other. Two have the same transactional id: what one begins may be ended
-//! by the other, which replaces it.
-//!
-//! Planning of a producer's next transaction.
-//!
-//! Steps and requests of a transactional producer.
-//!
-//! Response handling in a transactional producer.
+//! A transactional producer that runs each transaction's steps sequentially. Two producers share
+//! each transactional id, so either may fence the other and end its transaction.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
@@ -22,7 +16,7 @@ use super::plan::Plan;
 use super::transaction_message::{Ask, TransactionMessage, Within};
 use super::world::World;
 
-/// Transactions that are committed after everything is healed.
+/// Transactions to commit after healing.
 const LAST_TRANSACTIONS: u32 = 2;
 
 pub(super) struct Transactor {

@@ -1,9 +1,6 @@
-//! [`Transactions`]: the transactional ids of a partition of `__transaction_state`, as its leader keeps them. As `broker::transactions`
-//! loads them, and unloads them.
-//!
-//! Handling and forwarding of transaction requests in a broker.
-//!
-//! Executes the outputs of [`transactions::Coordinator`], as `broker::transactions` does.
+//! The transaction coordinator for one partition of `__transaction_state`, mirroring
+//! `broker::transactions`. Loads and unloads [`transactions::Coordinator`] as leadership changes,
+//! passes it requests and executes its outputs.
 
 use std::collections::VecDeque;
 
@@ -41,7 +38,7 @@ pub(super) type Outputs = Vec<Output<(usize, u64)>>;
 #[derive(Debug)]
 pub(super) struct Transactions {
     pub(super) epoch: i32,
-    /// `None` until everything that its predecessors wrote is committed and read.
+    /// `None` until the previous leaders' records are committed and loaded.
     pub(super) coordinator: Option<Coordinator>,
     /// Next wakeup, in the machine's local time.
     pub(super) wake_at: u64,

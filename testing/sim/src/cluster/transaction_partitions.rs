@@ -1,9 +1,5 @@
-//! Transaction handling on partition leaders.
-//!
-//! Verifies a transaction with its coordinator before the first append to a partition, as
-//! `broker::transactions::verify` does.
-//!
-//! Sending and appending of transaction markers.
+//! Transaction verification and markers on partition leaders. As in `broker::transactions::verify`,
+//! a leader verifies a transaction with its coordinator before the first append.
 
 use bytes::Bytes;
 use groups::EndedTransaction;
@@ -60,7 +56,6 @@ fn for_producer(error: ErrorCode) -> ErrorCode {
     }
 }
 
-/// A marker that a coordinator has sent to a partition.
 #[derive(Debug)]
 pub(super) struct Marking {
     /// The coordinator's partition and leader epoch.

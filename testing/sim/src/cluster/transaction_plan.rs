@@ -1,4 +1,4 @@
-//! [`TransactionPlan`]: who runs transactions in a run, and how coordinators are set up.
+//! Transactional workload and coordinator settings of a run.
 
 use transactions::TransactionVersion;
 

@@ -1,4 +1,4 @@
-//! [`Reader`]: reads the data from its beginning, without what was aborted.
+//! A `read_committed` consumer that reads the data topic from the beginning.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,6 @@ use super::plan::Plan;
 use super::transaction_message::{Stable, TransactionMessage};
 use super::world::World;
 
-/// A consumer with `isolation.level=read_committed`.
 pub(super) struct Reader {
     lanes: Vec<Lane>,
 }

@@ -1,8 +1,4 @@
-//! [`World`]: the simulated clock and event queue.
-//!
-//! The main loop of a run.
-//!
-//! Dispatches events, tasks and messages to their handlers.
+//! The event loop, which advances simulated time and dispatches events, tasks and messages.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -122,7 +118,6 @@ impl World {
         self.now
     }
 
-    /// Writes a trace message.
     pub(super) fn say(&self, what: impl FnOnce() -> String) {
         if self.trace {
             eprintln!("{:>6} {}", self.now, what());

@@ -1,6 +1,4 @@
-//! Request scheduling in a worker's group client.
-//!
-//! Response handling in a worker's group client.
+//! A worker's group client, which schedules requests and handles their responses.
 
 use std::collections::HashMap;
 

@@ -1,6 +1,5 @@
-//! The production coordinator on a simulated log, which another broker replays after a failover.
-//!
-//! Coordinator requests and their handling in the broker.
+//! Serves group requests with the production coordinator on a simulated log, which another broker
+//! replays after a failover.
 
 use std::collections::{BTreeSet, VecDeque};
 

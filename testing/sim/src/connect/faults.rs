@@ -1,6 +1,4 @@
-//! Fault scheduling.
-//!
-//! A single-fault scenario: a coordinator outage longer than the only worker's lease.
+//! Schedules random faults, or a single coordinator outage longer than the only worker's lease.
 
 use super::plan::pick;
 use super::world::{BROKER, Checked, Event, WorkerEvent, World};

@@ -3,7 +3,7 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | `plan` | the settings that a seed chooses |
+//! | `plan` | settings derived from the seed |
 //! | `world` | time, events, the network |
 //! | `coordinator` | the group coordinator, its log and its failover |
 //! | `client` | a worker's JoinGroup, SyncGroup and Heartbeat requests |
@@ -30,7 +30,6 @@ pub use connect_group::Planted as Bug;
 use crate::Violation;
 use world::{Checked, World};
 
-/// Statistics of a run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Report {
     /// Assignments computed by leaders.
@@ -45,16 +44,13 @@ pub struct Report {
     pub resumptions: u64,
     /// Pauses and partitions of 10 minutes.
     pub long_outages: u64,
-    /// Coordinator failovers.
     pub failovers: u64,
     /// Records in the config topic.
     pub config_changes: u64,
-    /// Simulated duration of the run.
     pub simulated_ms: u64,
 }
 
 impl Report {
-    /// Adds another run's statistics.
     pub fn add(&mut self, other: &Report) {
         self.rebalances += other.rebalances;
         self.starts += other.starts;

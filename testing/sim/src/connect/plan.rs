@@ -1,4 +1,4 @@
-//! The settings that a seed chooses.
+//! Settings derived from the seed.
 
 use connect_group::{Protocol, Settings};
 use fastrand::Rng;

@@ -1,8 +1,5 @@
-//! A worker's machine and process. Passes events to the production [`Member`] and executes its
-//! actions.
-//!
-//! Connectors and tasks on a worker. Each reads a source from its committed position while the
-//! member permits it.
+//! A worker process, which passes events to the production [`Member`] and executes its actions.
+//! Each connector or task reads a source from its committed position while the member permits it.
 
 use std::collections::BTreeMap;
 

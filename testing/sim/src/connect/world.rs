@@ -1,4 +1,4 @@
-//! [`World`]: time, events, and the network between the workers and the broker.
+//! The event loop and the network between the workers and the broker.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,3 @@
-//! Checks of the log's contents.
-
 use bytes::{Bytes, BytesMut};
 use protocol::Segment;
 use protocol::records::batches;

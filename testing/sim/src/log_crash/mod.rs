@@ -40,7 +40,6 @@ pub struct Report {
     pub durable_records: u64,
     /// Appended records that were lost because they were never acknowledged.
     pub unacknowledged_lost: u64,
-    /// Log truncations.
     pub truncations: u32,
     /// Deletions from the start of the log.
     pub deletions: u32,

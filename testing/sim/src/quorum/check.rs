@@ -1,4 +1,4 @@
-//! [`Checker`]: checks the safety invariants.
+//! Checks the quorum's safety invariants.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -171,7 +171,6 @@ impl Fault {
     }
 }
 
-/// The administrator that changes the voter set.
 #[derive(Debug)]
 pub(super) struct Admin;
 

@@ -1,4 +1,4 @@
-//! [`Machine`]: a node with its disk and its clock.
+//! A quorum node with its disk and clock.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -3,14 +3,14 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | [`world`] | [`World`]: time and the event queue |
-//! | [`machine`] | [`Machine`]: a [`quorum::node::QuorumNode`] with its disk and clock; crashes and restarts |
+//! | [`world`] | time and the event queue |
+//! | [`machine`] | a [`quorum::node::QuorumNode`] with its disk and clock; crashes and restarts |
 //! | [`faults`] | fault scheduling |
 //! | [`moves`] | address changes and peer discovery |
 //! | [`client`] | proposals, changes of the voters |
 //! | [`rows`] | ACLs, SCRAM credentials, delegation tokens and quotas that clients put and remove |
 //! | [`row_check`] | checks each node's rows against acknowledged changes |
-//! | [`check`] | [`Checker`]: safety invariants |
+//! | [`check`] | safety invariants |
 //!
 //! A run injects faults and then heals them. The quorum must then make progress within a deadline.
 
@@ -35,17 +35,13 @@ pub const FAULTS_MS: u64 = 12_000;
 /// Time allowed for the quorum to recover after the fault phase.
 pub const HEAL_MS: u64 = 15_000;
 
-/// An injected bug.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum AnyBug {
-    /// A bug in log replication.
     Raft(Bug),
-    /// A bug in the storage of table rows.
     Tables(TableBug),
 }
 
-/// Statistics of a run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Report {
     /// Acknowledged proposals.
@@ -54,20 +50,16 @@ pub struct Report {
     pub leaders: u32,
     /// Machine crashes.
     pub deaths: u32,
-    /// Disks that were lost.
     pub lost_disks: u32,
-    /// Changes of the voters.
     pub voter_changes: u32,
     /// Snapshots fetched from a leader.
     pub snapshots: u32,
     /// Messages that arrived.
     pub messages: u32,
-    /// Simulated duration of the run.
     pub simulated_ms: u64,
 }
 
 impl Report {
-    /// Adds another run's statistics.
     pub fn add(&mut self, other: &Report) {
         self.acknowledged += other.acknowledged;
         self.leaders += other.leaders;
@@ -89,10 +81,7 @@ pub fn run(seed: u64, bug: Option<Bug>, trace: bool) -> Result<Report, Violation
     run_with(seed, bug.map(AnyBug::Raft), trace)
 }
 
-/// As [`run`], with a bug of any kind.
-///
-/// # Errors
-/// As [`run`].
+/// Like [`run`], but accepts any kind of bug.
 pub fn run_with(seed: u64, bug: Option<AnyBug>, trace: bool) -> Result<Report, Violation> {
     let mut world = World::new(seed, bug, trace);
     let result = world.run();

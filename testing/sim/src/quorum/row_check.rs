@@ -1,4 +1,4 @@
-//! [`RowChecker`]: changes rows, and knows which values each may have at each offset.
+//! Changes rows and tracks their valid values at each offset.
 //!
 //! Checks rows against requests and responses instead of the log, to also detect bugs common to all
 //! nodes.
@@ -19,7 +19,7 @@ const EVERY: u8 = 3;
 /// The offset at which a change ends, and the change's number.
 type Place = (u64, u32);
 
-/// A change that a controller has decided. One that is not acknowledged may be committed or not.
+/// A change accepted by a controller. Its outcome is unknown until it is acknowledged.
 #[derive(Debug, Clone, Copy)]
 struct Decided {
     /// `None` for a removal.

@@ -1,4 +1,5 @@
-//! [`Row`]: an ACL, a SCRAM credential, a delegation token or a quota, changed by the controller's own commands.
+//! Metadata table rows (ACLs, SCRAM credentials, delegation tokens and quotas), changed through
+//! production controller commands.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! [`World`]: the simulated clock and event queue.
+//! The simulated clock and event queue.
 
 use std::collections::BTreeMap;
 
@@ -27,11 +27,11 @@ pub(super) struct Plan {
     pub(super) directories_known: bool,
     /// Whether each new leader is immediately partitioned.
     pub(super) ambush: bool,
-    /// Whether one voter never comes back after everything else is healed.
+    /// Whether one voter stays down permanently after healing.
     pub(super) loses_voter: bool,
     /// Whether machines restart at new addresses.
     pub(super) moves: bool,
-    /// The longest pause between two faults, in milliseconds.
+    /// Maximum interval between faults.
     pub(super) fault_every_ms: u64,
 }
 
@@ -70,7 +70,7 @@ pub(super) struct World {
     pub(super) healed: bool,
     /// A permanently lost machine.
     pub(super) gone: Option<usize>,
-    /// The first number that was proposed after everything was healed.
+    /// The first note number proposed after healing.
     after_healing: u64,
 }
 
@@ -127,7 +127,6 @@ impl World {
         self.now
     }
 
-    /// Writes a trace message.
     pub(super) fn say(&self, what: impl FnOnce() -> String) {
         if self.trace {
             eprintln!("{:>6} {}", self.now, what());

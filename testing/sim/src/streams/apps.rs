@@ -1,4 +1,4 @@
-//! [`App`]: the apps that the seeds take turns with, their input, and what plain loops make of it.
+//! The simulated apps, their input and reference implementations of their results.
 
 use std::collections::BTreeMap;
 use std::error::Error;

@@ -1,11 +1,11 @@
-//! [`Bug`]: mistakes on purpose. All are in the simulation's worker or cluster, and none in the product.
+//! Injected bugs that the checks must detect. They are implemented in the simulated worker and
+//! cluster, not in production code.
 
 use streams::Guarantee::{self, AtLeastOnce, ExactlyOnceV2};
 
 use super::apps::App;
 use super::{Moment, Stage};
 
-/// An injected bug that the checks must detect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bug {
     /// Results are written outside of the transaction.
@@ -28,7 +28,6 @@ pub enum Bug {
 }
 
 impl Bug {
-    /// All injectable bugs.
     pub const ALL: [Bug; 8] = [
         Bug::ResultsOutside,
         Bug::RestoresAborted,

@@ -1,4 +1,4 @@
-//! [`History`]: in which order the state of each task has taken its input.
+//! The order in which each task applied its input to its state.
 
 use protocol::Str;
 use streams::simulation::replace_mark;

@@ -35,14 +35,11 @@ pub use point::{Moment, Stage};
 use crate::{Violation, cluster};
 use world::World;
 
-/// Statistics of a run.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Report {
     /// Commits that workers finished.
     pub commits: u32,
-    /// Workers that were killed.
     pub kills: u32,
-    /// Worker freezes.
     pub freezes: u32,
     /// The points at which faults were injected.
     pub points: BTreeSet<(Stage, Moment)>,
@@ -56,14 +53,11 @@ pub struct Report {
     pub duplicates: u64,
     /// Workers of release 0.1 that were started.
     pub old_workers: u32,
-    /// Statistics of the broker cluster.
     pub cluster: cluster::Report,
-    /// Simulated duration of the run.
     pub simulated_ms: u64,
 }
 
 impl Report {
-    /// Adds another run's statistics.
     pub fn add(&mut self, other: &Report) {
         self.commits += other.commits;
         self.kills += other.kills;

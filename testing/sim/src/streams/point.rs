@@ -5,17 +5,14 @@
 pub enum Stage {
     /// Reverting changelog writes of an unfinished commit or a replaced worker.
     Repair,
-    /// Reading input.
     Fetch,
     /// Writing results.
     Results,
-    /// Claiming changelogs.
     Claims,
     /// Writing a commit to the changelogs.
     Changelogs,
     /// Adding offsets to the transaction.
     SendOffsets,
-    /// Committing the transaction.
     CommitTransaction,
     /// Committing offsets without a transaction.
     CommitOffsets,

@@ -1,4 +1,4 @@
-//! [`Session`]: a worker's tasks in one generation of the group. It fetches and processes their input.
+//! Fetches and processes input for a worker's tasks during one group generation.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use super::worker::{Ended, Worker};
 use super::{Bug, Stage};
 use crate::cluster::{Fetched, Membership, Writer};
 
-/// A task processes fewer records than this in a round.
+/// Exclusive upper bound on the records that a task processes per round.
 const ROUND_RECORDS: u64 = 10;
 const IDLE_MS: u64 = 80;
 

@@ -1,4 +1,4 @@
-//! [`Setup`]: what a seed chooses; [`Shared`]: what all parts of a run have in common.
+//! Settings derived from the seed, and state shared across a run.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! [`Worker`]: one process, which rejoins the group until it is killed.
+//! A worker process, which rejoins the group until it is killed.
 
 use std::cell::{Cell, RefCell};
 use std::pin::pin;

@@ -1,4 +1,4 @@
-//! [`World`]: a run from the start of the cluster to its check.
+//! Drives a run from cluster startup to the final checks.
 
 use std::cell::RefCell;
 use std::pin::pin;

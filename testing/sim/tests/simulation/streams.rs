@@ -26,7 +26,7 @@ fn counts_and_joins_are_exact_under_worker_and_broker_faults() {
     assert!(total.cluster.compacted > 50 && total.old_workers > 0, "{total:?}");
 }
 
-/// `cargo xtask sim --bugs` also looks for the one that takes many seeds.
+/// `cargo xtask sim --bugs` also searches for the rare bug.
 #[test]
 fn detects_injected_bugs() {
     for bug in Bug::ALL.into_iter().filter(|bug| *bug != Bug::CompactsUnfinished) {

@@ -16,7 +16,6 @@ pub(crate) struct Log {
     batches: Mutex<Vec<End>>,
 }
 
-/// Where a batch ends.
 #[derive(Debug, Clone, Copy, Default)]
 struct End {
     next_offset: i64,
@@ -30,7 +29,6 @@ impl Log {
         Ok(Self { file: Arc::new(file), batches: Mutex::default() })
     }
 
-    /// Offset that the next record gets.
     pub(crate) fn end_offset(&self) -> i64 {
         self.batches.lock().last().map_or(0, |end| end.next_offset)
     }

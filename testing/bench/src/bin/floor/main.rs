@@ -47,7 +47,7 @@ struct Floor {
     port: u16,
     data_dir: PathBuf,
     topics: Mutex<BTreeMap<Str, Topic>>,
-    /// Appends so far: a fetch that finds nothing waits for the next one.
+    /// Append count. An empty fetch waits for it to increase.
     appends: Mutex<u64>,
     appended: Condvar,
 }

@@ -1,5 +1,3 @@
-//! Produce and fetch.
-
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};

@@ -18,7 +18,7 @@ impl HttpConnector for Connections {
     }
 }
 
-/// A file's name is `prefix` and its first offset.
+/// Names each file with `prefix` and its first offset.
 pub(crate) async fn write(
     mut input: Input,
     http: reqwest::Client,

@@ -1,5 +1,5 @@
-//! A Streams worker with the apps of the part `streams`, written with the public DSL.
-//! `drivers/streams` has the same for Kafka Streams.
+//! A Streams worker with the benchmark apps, written with the public DSL. `drivers/streams` has the
+//! Kafka Streams equivalents.
 
 mod apps;
 mod json;

@@ -1,5 +1,5 @@
-//! Nexmark's queries 0 to 8. Aggregates are updated as bids come, rather than emitted when an
-//! auction or a window closes.
+//! Nexmark queries 0 to 8. Aggregates are updated on each bid, not when an auction or window
+//! closes.
 
 use std::cmp::Reverse;
 use std::sync::Arc;

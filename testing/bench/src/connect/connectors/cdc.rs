@@ -38,8 +38,8 @@ fn measure(stage: &Stage<'_>, rows: u64, figures: &mut Figures) -> Result<()> {
     Ok(())
 }
 
-/// CPU seconds of the snapshot, and of the log. Table, slot, publication and connector have the
-/// same name.
+/// Returns the CPU seconds of the snapshot and of streaming. The table, slot, publication and
+/// connector share one name.
 fn capture(
     stage: &Stage<'_>,
     worker: &Worker,

@@ -35,7 +35,7 @@ struct Row {
 
 const ROWS: [Row; 5] = [cdc::ROW, sinks::SEARCH, sinks::S3, replicator::ROW, rest::ROW];
 
-/// The programs that are compared, and one of our brokers for all of them.
+/// The programs under test and their shared Vltava broker.
 #[derive(Debug)]
 pub(crate) struct Stage<'a> {
     pub(crate) vltava: &'a Vltava,
@@ -47,8 +47,7 @@ pub(crate) struct Stage<'a> {
 }
 
 impl Stage<'_> {
-    /// A new worker, so that its peak memory is that of one connector: ours for subject 0, else
-    /// Kafka's.
+    /// Starts a new worker, so that its peak memory reflects one connector. Subject 0 is Vltava.
     fn worker(&self, subject: usize) -> Result<Worker> {
         if subject == 0 {
             return Worker::start(
@@ -90,15 +89,14 @@ impl Costs {
         self.0.len()
     }
 
-    /// One run of a row. If it fails, the row has no figures, and its section of the page stays as
-    /// it is.
+    /// Runs a row once. On failure, its section of the page is left unchanged.
     pub(crate) fn measure(&mut self, row: usize, stage: &Stage<'_>) -> Result<()> {
         let (row, records, figures) = &mut self.0[row];
         eprintln!("{}", row.name);
         (row.measure)(stage, *records, figures).inspect_err(|_| *figures = Figures::default())
     }
 
-    /// A section for each row, so that a run of one row leaves the figures of the others.
+    /// Returns one section per row, so that running one row preserves the other results.
     pub(crate) fn sections(&self, options: &str) -> Vec<Section> {
         let measured = self.0.iter().filter(|(.., figures)| !figures.is_empty());
         let section = |(row, records, figures): &(Row, u64, Figures)| {

@@ -1,4 +1,4 @@
-//! Our sinks for OpenSearch and S3, and a plain loop (`bin/plain-loop`) that writes the same.
+//! Compares our OpenSearch and S3 sinks with an equivalent plain loop (`bin/plain-loop`).
 
 use std::process::Command;
 
@@ -93,7 +93,7 @@ fn objects(stage: &Stage<'_>, records: u64, figures: &mut Figures) -> Result<()>
     compare(stage, Case { config, arguments, is_complete }, FILES * file_records, figures)
 }
 
-/// The loop comes first, and warms the server up.
+/// Runs the loop first, which warms up the server.
 fn compare(
     stage: &Stage<'_>,
     mut case: Case<'_>,

@@ -21,7 +21,7 @@ pub(crate) const ROWS: u64 = 400_000;
 const SMALL_SHARE: u64 = 4;
 /// Table for measured source runs.
 const LARGE: &str = "large";
-/// The sources warm up with it, and the sinks write its rows.
+/// Table for source warm-up and sink input.
 const SMALL: &str = "small";
 pub(super) const DATABASE: &str = "postgres";
 /// Must match `drivers/Rows.java`.

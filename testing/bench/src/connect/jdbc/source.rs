@@ -22,7 +22,6 @@ const POLL_INTERVAL_MS: &str = "3600000";
 /// Name and row count of the warm-up table and the measured table.
 type Tables = [(&'static str, u64); 2];
 
-/// How a table is read and its rows are written.
 struct Case {
     mode: &'static str,
     format: &'static str,
@@ -42,7 +41,6 @@ impl Case {
         format!("{}, {}", self.mode, self.format)
     }
 
-    /// Returns the topic prefix.
     fn prefix(&self, reader: &str) -> String {
         format!("{reader}-{}-{}-", self.mode, self.format)
     }
@@ -53,7 +51,7 @@ impl Case {
     }
 }
 
-/// Where [`measure_worker`] leaves the rows of the small table, in JSON with schemas.
+/// Returns the topic to which [`measure_worker`] writes the small table, as JSON with schemas.
 pub(super) fn topic_for_sinks() -> String {
     BULK_JSON.prefix("worker") + SMALL
 }
@@ -91,7 +89,7 @@ pub(super) fn measure_worker(
     Ok(())
 }
 
-/// The process, and its URL.
+/// Returns the process and its URL.
 fn start_registry(vltava: &Vltava, servers: &Servers<'_>) -> Result<(Server, String)> {
     let address = free_address()?.to_string();
     let command = vltava.registry(servers.bootstrap, &address);

@@ -1,4 +1,4 @@
-//! [`Partition`]: what the records say of one partition.
+//! Partition state derived from metadata records.
 
 use std::collections::BTreeSet;
 
@@ -48,13 +48,12 @@ impl Partition {
         !self.isr.contains(&replica) && !self.elr.contains(&replica)
     }
 
-    /// Whether a replica's log is empty, and another one's is not.
+    /// Returns whether this replica's log is empty while another's is not.
     pub(super) fn is_empty_alone(&self, replica: i32) -> bool {
         let is_empty = |id: &i32| self.emptied.contains(id);
         is_empty(&replica) && !self.replicas.iter().all(is_empty)
     }
 
-    /// Applies a committed change.
     pub(super) fn apply(&mut self, change: &PartitionChange) {
         self.partition_epoch += 1;
         for id in change.isr.iter().flatten() {

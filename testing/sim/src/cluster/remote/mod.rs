@@ -1,6 +1,6 @@
-//! [`Brokers`]: a cluster for clients that are written as `async` functions. Whoever runs them polls each between two calls of
-//! [`Brokers::advance`]. A client that is not polled is frozen, and one that is dropped is killed;
-//! what it has sent still arrives.
+//! The cluster interface for `async` clients. The caller polls each client between calls to
+//! [`Brokers::advance`]. Not polling a client freezes it, and dropping it kills it. Its in-flight
+//! messages still arrive.
 //!
 //! `request` retries until it gets a response. `reading`, `writing` and `group` implement consumer,
 //! producer and member requests.

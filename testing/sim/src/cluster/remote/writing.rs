@@ -1,4 +1,4 @@
-//! [`Writer`]: an idempotent producer, with or without transactions (version 2).
+//! An idempotent producer with optional transactions (version 2).
 
 use std::collections::BTreeMap;
 
@@ -85,7 +85,7 @@ impl Writer {
         self.brokers.ask(((OFFSETS_TOPIC, 0), ANSWER_MS), request, code).await
     }
 
-    /// Writes to all partitions at the same time, and returns each record's offset.
+    /// Writes to all partitions concurrently and returns each record's offset.
     pub(crate) async fn write(&mut self, records: &[Output]) -> Result<Vec<i64>, ErrorCode> {
         let mut by_partition: BTreeMap<_, Vec<&Output>> = BTreeMap::new();
         for record in records {
