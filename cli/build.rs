@@ -19,7 +19,7 @@ fn main() {
     let profile = if env::var("PROFILE").as_deref() == Ok("release") { " --release" } else { "" };
     let comma = if features.is_empty() { "" } else { "," };
     println!(
-        "cargo::rustc-env=BUILD_COMMAND=cargo build{profile} --bin vltava --features {features}{comma}"
+        "cargo::rustc-env=BUILD_COMMAND=cargo build{profile} --bin vltava --features={features}{comma}"
     );
 }
 

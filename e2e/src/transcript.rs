@@ -22,7 +22,7 @@ fn steps(page: &str) -> Vec<Step> {
         match (steps.last_mut(), line.strip_prefix("$ ")) {
             (Some(step), _) if is_incomplete(&step.command) => step.command += line,
             (_, Some(command)) => {
-                steps.push(Step { command: command.to_owned(), ..Step::default() })
+                steps.push(Step { command: command.to_owned(), ..Step::default() });
             }
             (Some(step), None) => step.output += line,
             (None, None) => {}

@@ -115,7 +115,7 @@ mod tests {
             ("listeners=SSL://:1 controller.listener.names=SSL", BOTH, "must not have it"),
             ("listeners=SSL://:1 controller.listener.names=C", BOTH, "the controller listener"),
             ("listeners=SSL://:1,C://:2 controller.listener.names=C", broker, "process.roles"),
-            ("listeners=SSL://:1,C://:2 controller.listener.names=C", controller, "alone"),
+            ("listeners=SSL://:1,C://:2 controller.listener.names=C", controller, "-only node"),
         ] {
             let error = layout(&format!("{ssl} {lines}"), roles).unwrap_err();
             assert!(error.contains(expected), "{lines}: {error}");

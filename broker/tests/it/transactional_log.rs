@@ -15,6 +15,12 @@ use crate::wire::*;
 
 const READ_COMMITTED: i8 = 1;
 
+/// Starts a broker that accepts transactional batches without asking a coordinator.
+async fn start(dir: &std::path::Path) -> broker::BrokerHandle {
+    let config = config(dir).with("transaction.partition.verification.enable", "false");
+    broker::Broker::start(config).await.unwrap()
+}
+
 fn transactional(id: i64, epoch: i16, sequence: i32, values: &[&str]) -> Bytes {
     let mut builder = builder(values);
     builder.set_producer(id, epoch, sequence);

@@ -12,7 +12,7 @@ fn registry_runs_or_error_gives_build_command() {
     let (code, text) = if cfg!(feature = "registry") {
         (0, "SchemaRegistry/demo Ready: REST at http://127.0.0.1:")
     } else {
-        (1, "--bin vltava --features registry`")
+        (1, "--bin vltava --features=registry`")
     };
     assert_eq!(output.status.code(), Some(code), "{said}");
     assert!(said.contains(text), "{said}");

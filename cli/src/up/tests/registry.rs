@@ -202,7 +202,7 @@ fn an_app_gets_the_local_address_and_waits_for_its_registry() {
 #[test]
 fn avro_app_requires_registry_feature() {
     let refused = desired(&app("avro")).refused;
-    let names_feature = |refusal: &_| format!("{refusal}").contains("--features registry");
+    let names_feature = |refusal: &_| format!("{refusal}").contains("--features=registry");
     let expected = if cfg!(feature = "registry") { vec![] } else { vec![true] };
     assert_eq!(refused.values().map(names_feature).collect::<Vec<_>>(), expected);
 }
