@@ -19,15 +19,15 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: Whether every broker serves as the spec asks.
+    - description: Whether all brokers are ready and match the spec.
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: Why, in a word.
+    - description: Reason of the Ready condition.
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Status
       type: string
-    - description: Brokers that the spec asks for.
+    - description: Desired number of brokers.
       jsonPath: .spec.brokers.replicas
       name: Brokers
       type: integer
@@ -43,21 +43,21 @@ spec:
       jsonPath: .status.bootstrap
       name: Bootstrap
       type: string
-    - description: Since the object was created.
+    - description: Time since the object was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    - description: Why, for people.
+    - description: Message of the Ready condition.
       jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: "A Kafka-compatible cluster: brokers with their volumes, configuration and addresses. Deleting it stops the brokers and keeps their volumes; a Cluster of the same name takes them up again. A new value of the annotation `vltava.dev/restart` restarts the brokers, one at a time, when they say that it is safe: `kubectl annotate clusters.vltava.dev demo --overwrite vltava.dev/restart=\"$(date)\"`. So does `kubectl rollout restart` of their StatefulSets, while the operator runs. The annotation `vltava.dev/keep-features` leaves the levels of features as they are after an upgrade, so that the older image can be started again."
+        description: "A Kafka-compatible cluster: brokers with their volumes, configuration and addresses. Deleting it stops the brokers and retains their volumes; a Cluster of the same name reuses them. Changing the annotation `vltava.dev/restart` restarts the brokers one at a time, when it is safe: `kubectl annotate clusters.vltava.dev demo --overwrite vltava.dev/restart=\"$(date)\"`. So does `kubectl rollout restart` of their StatefulSets, while the operator runs. The annotation `vltava.dev/keep-features` keeps feature levels unchanged after an upgrade, so that you can downgrade to the older image."
         properties:
           spec:
-            description: What the cluster should be.
+            description: Desired state of the cluster.
             properties:
               brokers:
                 default:
@@ -68,14 +68,14 @@ spec:
                     whenScaled: Retain
                     whenLost: Retain
                   maxUnavailable: 1
-                description: The brokers.
+                description: Broker count, storage and resources.
                 properties:
                   maxUnavailable:
                     default: 1
                     description: >-
-                      Most brokers of one zone that a roll restarts at a time. More than one go
-                      together only where the brokers say that this very set may stop; the first broker with
-                      a changed spec goes alone all the same, and that of the active controller last.
+                      Maximum number of brokers in one zone that a rolling update restarts at a time.
+                      Brokers restart together only if the cluster confirms that this is safe. The
+                      first broker always restarts alone, and the active controller restarts last.
                     format: int32
                     maximum: 100
                     minimum: 1
@@ -84,25 +84,36 @@ spec:
                     default:
                       whenScaled: Retain
                       whenLost: Retain
-                    description: What becomes of the volumes of brokers that went.
+                    description: Retention policy for the volumes of removed brokers.
                     properties:
                       whenLost:
                         default: Retain
-                        description: "What becomes of a volume that is `Lost`: its claim was bound to a PersistentVolume that does not exist any more. `Retain` waits for a person, who restores the PersistentVolume or asks for another by annotating the claim. `Replace` makes an empty volume that is filled from the other brokers, once they say that they have everything in sync; a volume that had the only copy of something is never replaced so."
+                        description: >-
+                          Policy for a `Lost` claim, whose PersistentVolume no longer exists. `Retain`
+                          waits for an administrator to restore the volume or request a replacement by
+                          annotating the claim. `Replace` creates an empty volume and replicates to it once the
+                          other brokers are in sync. A volume that held the only copy of any data is never
+                          replaced automatically.
                         enum:
                         - Retain
                         - Replace
                         type: string
                       whenScaled:
                         default: Retain
-                        description: "`Retain` keeps the volume of a broker that was scaled away, and a later broker of the same id takes it up again. `Delete` removes it, after everything has moved off it."
+                        description: >-
+                          Policy for the volume of a broker removed by scaling down. `Retain` keeps it
+                          for a later broker with the same ID. `Delete` deletes it after the broker is
+                          drained.
                         enum:
                         - Retain
                         - Delete
                         type: string
                     type: object
                   removeIds:
-                    description: "Ids of brokers that should not be: where fewer brokers are wanted these go instead of the highest ids, and where as many are wanted others take their place. New brokers never get an id of this list."
+                    description: >-
+                      IDs of brokers to remove. When scaling down, they are removed instead of the
+                      highest IDs. If `replicas` is unchanged, new brokers replace them. New brokers
+                      never use a listed ID.
                     items:
                       format: int32
                       minimum: 0
@@ -112,24 +123,27 @@ spec:
                     x-kubernetes-list-type: set
                   replicas:
                     default: 1
-                    description: "Number of brokers. More: brokers start, and partitions move on to them. Fewer: everything moves off the brokers with the highest ids (or those of `removeIds`) first, and only then do they go."
+                    description: >-
+                      Number of brokers. Scaling up moves partitions to the new brokers. Scaling down
+                      first drains the brokers with the highest IDs, or those in `removeIds`, and then
+                      removes them.
                     format: int32
                     maximum: 1000
                     minimum: 1
                     type: integer
                   resources:
-                    description: "CPU and memory of each broker. Default: 100m and 256Mi are requested, 1Gi is the limit."
+                    description: "CPU and memory of each broker. Default: requests of 100m and 256Mi, and a 1Gi memory limit."
                     properties:
                       limits:
                         additionalProperties:
                           x-kubernetes-preserve-unknown-fields: true
-                        description: What the container may use at most.
+                        description: Resource limits.
                         maxProperties: 16
                         type: object
                       requests:
                         additionalProperties:
                           x-kubernetes-preserve-unknown-fields: true
-                        description: "What the scheduler sets aside, such as `cpu: 500m` and `memory: 1Gi`."
+                        description: "Resource requests, such as `cpu: 500m` and `memory: 1Gi`."
                         maxProperties: 16
                         type: object
                     type: object
@@ -141,8 +155,8 @@ spec:
                       size:
                         default: 10Gi
                         description: >-
-                          Size of the volume, as a Kubernetes quantity such as `10Gi`. It may grow where
-                          the storage class allows expansion; no volume shrinks.
+                          Volume size, as a Kubernetes quantity such as `10Gi`. It can be increased if
+                          the storage class allows expansion. Volumes cannot shrink.
                         maxLength: 32
                         minLength: 1
                         pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$
@@ -156,12 +170,12 @@ spec:
                 type: object
               config:
                 description: >-
-                  Broker configuration, by Kafka's keys, such as `auto.create.topics.enable` or
-                  `log.retention.hours`. Addresses, ids, racks and folders are the operator's and
-                  may not be set here. From three brokers on, unless `default.replication.factor` is
-                  set, it is 3, and so is that of the offsets topic, with `min.insync.replicas` 2.
-                  Some keys, such as `message.max.bytes`, are set without a restart. Another change
-                  restarts the brokers, one at a time, when they say that it is safe.
+                  Kafka broker configuration, such as `auto.create.topics.enable` or
+                  `log.retention.hours`. Addresses, IDs, racks and directories are managed by the operator and
+                  cannot be set. With three or more brokers and no `default.replication.factor`,
+                  topics and the offsets topic default to 3 replicas and `min.insync.replicas` 2.
+                  Some keys, such as `message.max.bytes`, apply without a restart. Other changes
+                  restart the brokers one at a time, when it is safe.
                 maxProperties: 256
                 properties:
                   advertised.listeners:
@@ -245,26 +259,28 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               image:
-                description: "Container image of the brokers. Default: the image that the operator was installed with when the brokers were created; an upgrade of the operator does not change it and so restarts nothing. An image that was written here and is taken away again gives way to the one that the operator is installed with by then."
+                description: "Container image of the brokers. Default: the operator's default image at the time the brokers were created, so upgrading the operator does not restart them. Removing this field switches to the operator's current default."
                 maxLength: 512
                 minLength: 1
                 type: string
               listeners:
-                description: "Further listeners of a protected cluster, beside `scram` and `mtls`: for clients outside Kubernetes, or with tokens."
+                description: >-
+                  Listeners of a secured cluster in addition to `scram` and `mtls`, for external
+                  clients or token authentication.
                 items:
                   description: >-
-                    A listener. Each has TLS. A change of an address or of the way to log in
-                    restarts the brokers, one at a time.
+                    A TLS listener. Changing its address or authentication triggers a rolling
+                    restart of the brokers.
                   properties:
                     advertisedHost:
                       description: >-
-                        The host under which clients find a broker; `{id}` stands for its id.
-                        `tlsRoute` and `ingress` need it.
+                        Advertised host of each broker. `{id}` is replaced by the broker ID. Required
+                        for `tlsRoute` and `ingress`.
                       maxLength: 253
                       minLength: 1
                       type: string
                     advertisedPort:
-                      description: "The port under which clients find a broker. Default: that of its Service, and 443 for `tlsRoute` and `ingress`. With `portForward` the broker's id is added to it."
+                      description: "Advertised port of each broker. Default: the Service port, or 443 for `tlsRoute` and `ingress`. With `portForward`, the broker ID is added to it."
                       format: int32
                       maximum: 65535
                       minimum: 1
@@ -272,23 +288,23 @@ spec:
                     annotations:
                       additionalProperties:
                         type: string
-                      description: Annotations of its Services, or of its TLSRoutes or Ingresses.
+                      description: Annotations for the listener's Services, TLSRoutes or Ingresses.
                       type: object
                     authentication:
                       default: scram
-                      description: "How clients prove who they are: by a User's password (`scram`) or certificate (`tls`), or by a signed token (`oauth`)."
+                      description: "Authentication method: a User's password (`scram`), a User's certificate (`tls`), or a signed token (`oauth`)."
                       enum:
                       - scram
                       - tls
                       - oauth
                       type: string
                     bootstrap:
-                      description: The address that clients begin with. `tlsRoute` and `ingress` need its `host`.
+                      description: Bootstrap address. `host` is required for `tlsRoute` and `ingress`.
                       properties:
                         annotations:
                           additionalProperties:
                             type: string
-                          description: Annotations beside those of the listener.
+                          description: Annotations in addition to the listener's.
                           type: object
                         host:
                           description: The host that clients connect to.
@@ -296,7 +312,7 @@ spec:
                           minLength: 1
                           type: string
                         nodePort:
-                          description: "The node port of its Service. Default: Kubernetes chooses one."
+                          description: "Node port of the Service. Default: allocated by Kubernetes."
                           format: int32
                           maximum: 65535
                           minimum: 1
@@ -309,14 +325,14 @@ spec:
                           type: integer
                       type: object
                     brokers:
-                      description: What differs for single brokers.
+                      description: Per-broker overrides.
                       items:
                         description: The address of one broker on a listener.
                         properties:
                           annotations:
                             additionalProperties:
                               type: string
-                            description: Annotations beside those of the listener.
+                            description: Annotations in addition to the listener's.
                             type: object
                           host:
                             description: The host that the broker advertises.
@@ -324,12 +340,12 @@ spec:
                             minLength: 1
                             type: string
                           id:
-                            description: Id of the broker.
+                            description: Broker ID.
                             format: int32
                             minimum: 0
                             type: integer
                           nodePort:
-                            description: "The node port of its Service. Default: Kubernetes chooses one."
+                            description: "Node port of the Service. Default: allocated by Kubernetes."
                             format: int32
                             maximum: 65535
                             minimum: 1
@@ -349,17 +365,17 @@ spec:
                       - id
                       x-kubernetes-list-type: map
                     certificateSecret:
-                      description: "A Secret with `tls.crt` and `tls.key` that the brokers present on this listener. Default: a certificate of the cluster's authority."
+                      description: "Secret with the `tls.crt` and `tls.key` that brokers present on this listener. Default: a certificate issued by the cluster CA."
                       maxLength: 253
                       minLength: 1
                       type: string
                     from:
-                      description: "Who may connect, as in a NetworkPolicy. Default: everybody."
+                      description: "Peers allowed to connect, as in a NetworkPolicy. Default: all."
                       items:
                         description: Pods or addresses, as in a NetworkPolicy.
                         properties:
                           ipBlock:
-                            description: Addresses, instead of the selectors.
+                            description: An IP range, as an alternative to the selectors.
                             properties:
                               cidr:
                                 description: The range, such as `10.1.0.0/16`.
@@ -370,21 +386,21 @@ spec:
                             - cidr
                             type: object
                           namespaceSelector:
-                            description: "Namespaces. Default: that of the Cluster."
+                            description: "Selects namespaces. Default: the Cluster's namespace."
                             properties:
                               matchLabels:
                                 additionalProperties:
                                   type: string
-                                description: Labels that must all be there. Without any, everything is selected.
+                                description: Labels that must all match. An empty map selects everything.
                                 type: object
                             type: object
                           podSelector:
-                            description: "Pods in those namespaces. Default: all."
+                            description: "Selects pods in those namespaces. Default: all pods."
                             properties:
                               matchLabels:
                                 additionalProperties:
                                   type: string
-                                description: Labels that must all be there. Without any, everything is selected.
+                                description: Labels that must all match. An empty map selects everything.
                                 type: object
                             type: object
                         type: object
@@ -399,12 +415,12 @@ spec:
                           minLength: 1
                           type: string
                         namespace:
-                          description: "Its namespace. Default: that of the Cluster."
+                          description: "Namespace of the Gateway. Default: the Cluster's namespace."
                           maxLength: 63
                           minLength: 1
                           type: string
                         sectionName:
-                          description: "Which of its listeners is meant. Default: each that fits."
+                          description: "Name of the Gateway listener to attach to. Default: all compatible listeners."
                           maxLength: 253
                           minLength: 1
                           type: string
@@ -412,31 +428,33 @@ spec:
                       - name
                       type: object
                     ingressClassName:
-                      description: The class of the Ingresses of an `ingress` listener.
+                      description: IngressClass of an `ingress` listener.
                       maxLength: 253
                       minLength: 1
                       type: string
                     name:
-                      description: "Its name, from which those of its Services grow: lower case letters and digits."
+                      description: >-
+                        Listener name, used in the names of its Services. Lowercase letters and digits
+                        only.
                       maxLength: 11
                       minLength: 1
                       pattern: ^[a-z][a-z0-9]*$
                       type: string
                     oauth:
-                      description: "Whose tokens are accepted, with `authentication: oauth`."
+                      description: "Token validation settings for `authentication: oauth`."
                       properties:
                         audience:
-                          description: A value that the claim `aud` of a token must have.
+                          description: Value that the `aud` claim must contain.
                           maxLength: 2048
                           minLength: 1
                           type: string
                         issuer:
-                          description: The claim `iss` that a token must have.
+                          description: Required value of the `iss` claim.
                           maxLength: 2048
                           minLength: 1
                           type: string
                         jwksUrl:
-                          description: Where the issuer publishes the keys that sign its tokens.
+                          description: URL of the issuer's JSON Web Key Set.
                           maxLength: 2048
                           minLength: 1
                           pattern: ^https?://
@@ -452,13 +470,13 @@ spec:
                       - jwksUrl
                       type: object
                     port:
-                      description: The port on which the brokers listen, and that of its Services.
+                      description: Port of the brokers and of the listener's Services.
                       format: int32
                       maximum: 65535
                       minimum: 1024
                       type: integer
                     type:
-                      description: "How clients reach the brokers. `internal`: inside Kubernetes. `nodePort`: at a port of each broker's node. `loadBalancer`: by a load balancer for each broker. `tlsRoute` and `ingress`: by host names, through one Gateway or Ingress controller that passes TLS through. `portForward`: at localhost, by the commands that the status shows."
+                      description: "How the listener is exposed. `internal`: inside Kubernetes. `nodePort`: on a port of each broker's node. `loadBalancer`: through one load balancer per broker. `tlsRoute` and `ingress`: by host name, through a Gateway or Ingress controller with TLS passthrough. `portForward`: on localhost, using the commands in the status."
                       enum:
                       - internal
                       - nodePort
@@ -482,19 +500,19 @@ spec:
                 properties:
                   affinity:
                     description: >-
-                      As in a pod. The operator's own `podAntiAffinity`, which prefers a node for
-                      each pod, stays unless this has one.
+                      Affinity, as in a pod spec. The default `podAntiAffinity`, which prefers one
+                      pod per node, applies unless overridden here.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   annotations:
                     additionalProperties:
                       type: string
-                    description: Annotations of the pods, beside the operator's own.
+                    description: Additional pod annotations.
                     type: object
                   imagePullSecrets:
-                    description: Secrets with which the image is pulled.
+                    description: Secrets for pulling the image.
                     items:
-                      description: A name in the same namespace.
+                      description: A reference to an object in the same namespace.
                       properties:
                         name:
                           description: Name of the object, in the same namespace.
@@ -509,7 +527,7 @@ spec:
                   labels:
                     additionalProperties:
                       type: string
-                    description: Labels of the pods, beside the operator's own.
+                    description: Additional pod labels.
                     type: object
                   nodeSelector:
                     additionalProperties:
@@ -522,14 +540,16 @@ spec:
                     minLength: 1
                     type: string
                   tolerations:
-                    description: As in a pod.
+                    description: Tolerations, as in a pod spec.
                     items:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     maxItems: 64
                     type: array
                   topologySpreadConstraints:
-                    description: As in a pod. They replace the operator's own, which prefer an even spread.
+                    description: >-
+                      Topology spread constraints, as in a pod spec. They replace the defaults, which
+                      prefer an even spread.
                     items:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -537,48 +557,52 @@ spec:
                     type: array
                 type: object
               rebalance:
-                description: How partitions move between the brokers, whatever they move for.
+                description: Settings for all partition reassignments.
                 properties:
                   bandwidth:
                     description: >-
-                      Bytes a second that moves may take of each broker, one way, as a Kubernetes
-                      quantity such as `50Mi`. It is set before moves begin, as the cluster-wide default
-                      of the broker config `reassignment.replication.throttled.rate`, and a change holds
-                      at once, without a restart. The limit goes when this field is taken away;
-                      without it that config is left as it is, and by default there is none.
+                      Reassignment throttle in bytes per second, per broker and direction, as a
+                      Kubernetes quantity such as `50Mi`. It is applied before reassignments start, as the
+                      cluster-wide default of `reassignment.replication.throttled.rate`. Changes take
+                      effect without a restart, and removing the field removes the limit. If the field
+                      was never set, the broker config is left unchanged and is unlimited by default.
                     maxLength: 32
                     minLength: 1
                     pattern: ^[0-9]*[1-9][0-9]*(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
                     type: string
                 type: object
               restProxy:
-                description: A REST proxy at `NAME-rest-proxy:8082`. Taking the field away removes it.
+                description: >-
+                  Deploys a REST proxy at `NAME-rest-proxy:8082`. Removing the field deletes the
+                  proxy.
                 properties:
                   image:
-                    description: "Container image of the instances. Default: the image that the operator was installed with when the instances were created; an upgrade of the operator does not change it and so restarts nothing."
+                    description: "Container image of the instances. Default: the operator's default image at the time they were created, so upgrading the operator does not restart them."
                     maxLength: 512
                     minLength: 1
                     type: string
                   replicas:
                     default: 1
-                    description: Number of instances. A change between one and more restarts the first instance.
+                    description: >-
+                      Number of instances. Scaling between one and several restarts the first
+                      instance.
                     format: int32
                     maximum: 100
                     minimum: 1
                     type: integer
                   resources:
-                    description: "CPU and memory of each instance. Default: 50m and 64Mi are requested, 512Mi is the limit."
+                    description: "CPU and memory of each instance. Default: requests of 50m and 64Mi, and a 512Mi memory limit."
                     properties:
                       limits:
                         additionalProperties:
                           x-kubernetes-preserve-unknown-fields: true
-                        description: What the container may use at most.
+                        description: Resource limits.
                         maxProperties: 16
                         type: object
                       requests:
                         additionalProperties:
                           x-kubernetes-preserve-unknown-fields: true
-                        description: "What the scheduler sets aside, such as `cpu: 500m` and `memory: 1Gi`."
+                        description: "Resource requests, such as `cpu: 500m` and `memory: 1Gi`."
                         maxProperties: 16
                         type: object
                     type: object
@@ -598,39 +622,39 @@ spec:
                 description: Encryption, authentication and authorization.
                 properties:
                   authority:
-                    description: "The certificate authority that signs for brokers, workers and Users. Default: the operator makes one. A new value of the Cluster's annotation `vltava.dev/renew-authority` renews it, and one of `vltava.dev/replace-authority` replaces it by one with another key."
+                    description: "Certificate authority (CA) for brokers, workers and Users. Default: generated by the operator. Change the Cluster's `vltava.dev/renew-authority` annotation to renew it, or `vltava.dev/replace-authority` to replace it with a new key."
                     properties:
                       overlapSeconds:
-                        description: "Seconds that applications get to read their Secrets again, in each of the two phases of a replacement. Default: 86400, a day."
+                        description: "Time in seconds for applications to reload their Secrets in each of the two phases of a CA replacement. Default: 86400 (one day)."
                         format: int32
                         minimum: 0
                         type: integer
                       secretName:
                         description: >-
-                          A Secret with the authority's `tls.crt` and `tls.key`, such as one of
-                          cert-manager. When it changes, the cluster follows. The annotations that renew and replace
-                          an authority have no effect on this one.
+                          Secret with the CA's `tls.crt` and `tls.key`, for example from cert-manager.
+                          Changes are applied automatically. The renew and replace annotations do not affect
+                          this CA.
                         maxLength: 253
                         minLength: 1
                         type: string
                     type: object
                   mode:
-                    description: "Who is let in. `disabled`: everybody, without TLS. `optional`: also Users, with TLS and their ACLs. `required`: only those. Each step restarts the brokers, one at a time. Default: `required` for a new cluster; one that exists stays as it is."
+                    description: "Security mode. `disabled`: plaintext access without authentication. `optional`: also accepts Users, with TLS and ACLs. `required`: accepts only Users. Each step triggers a rolling restart of the brokers. Default: `required` for new clusters. Existing clusters keep their mode."
                     enum:
                     - disabled
                     - optional
                     - required
                     type: string
                   networkPolicy:
-                    description: Who may connect to the brokers.
+                    description: Network access to the brokers.
                     properties:
                       clientsFrom:
-                        description: "Who may connect to the listeners `scram` and `mtls`, beside the operator's workers. Default: everybody. On the way back from `required`, peers that are named here also reach port 9092, where they may do everything without a login."
+                        description: "Peers allowed to connect to the `scram` and `mtls` listeners, in addition to operator-managed workers. Default: all. When the mode is lowered from `required`, listed peers also get full, unauthenticated access on port 9092."
                         items:
                           description: Pods or addresses, as in a NetworkPolicy.
                           properties:
                             ipBlock:
-                              description: Addresses, instead of the selectors.
+                              description: An IP range, as an alternative to the selectors.
                               properties:
                                 cidr:
                                   description: The range, such as `10.1.0.0/16`.
@@ -641,33 +665,33 @@ spec:
                               - cidr
                               type: object
                             namespaceSelector:
-                              description: "Namespaces. Default: that of the Cluster."
+                              description: "Selects namespaces. Default: the Cluster's namespace."
                               properties:
                                 matchLabels:
                                   additionalProperties:
                                     type: string
-                                  description: Labels that must all be there. Without any, everything is selected.
+                                  description: Labels that must all match. An empty map selects everything.
                                   type: object
                               type: object
                             podSelector:
-                              description: "Pods in those namespaces. Default: all."
+                              description: "Selects pods in those namespaces. Default: all pods."
                               properties:
                                 matchLabels:
                                   additionalProperties:
                                     type: string
-                                  description: Labels that must all be there. Without any, everything is selected.
+                                  description: Labels that must all match. An empty map selects everything.
                                   type: object
                               type: object
                           type: object
                         maxItems: 64
                         type: array
                       metricsFrom:
-                        description: "Who may connect to the admin port to read metrics, beside brokers and the operator. Default: everybody while the mode is `required`, when all else on that port needs a login. On the way back only peers that are named here are admitted, and they need no login."
+                        description: "Peers allowed to read metrics from the admin port, in addition to brokers and the operator. Default: all while the mode is `required`, in which the port's other endpoints require authentication. When the mode is lowered, only listed peers are admitted, without authentication."
                         items:
                           description: Pods or addresses, as in a NetworkPolicy.
                           properties:
                             ipBlock:
-                              description: Addresses, instead of the selectors.
+                              description: An IP range, as an alternative to the selectors.
                               properties:
                                 cidr:
                                   description: The range, such as `10.1.0.0/16`.
@@ -678,21 +702,21 @@ spec:
                               - cidr
                               type: object
                             namespaceSelector:
-                              description: "Namespaces. Default: that of the Cluster."
+                              description: "Selects namespaces. Default: the Cluster's namespace."
                               properties:
                                 matchLabels:
                                   additionalProperties:
                                     type: string
-                                  description: Labels that must all be there. Without any, everything is selected.
+                                  description: Labels that must all match. An empty map selects everything.
                                   type: object
                               type: object
                             podSelector:
-                              description: "Pods in those namespaces. Default: all."
+                              description: "Selects pods in those namespaces. Default: all pods."
                               properties:
                                 matchLabels:
                                   additionalProperties:
                                     type: string
-                                  description: Labels that must all be there. Without any, everything is selected.
+                                  description: Labels that must all match. An empty map selects everything.
                                   type: object
                               type: object
                           type: object
@@ -701,7 +725,7 @@ spec:
                     type: object
                   superUsers:
                     description: >-
-                      Principals that may do everything, such as `User:admin`. A change restarts the
+                      Principals with unrestricted access, such as `User:admin`. Changes restart the
                       brokers.
                     items:
                       maxLength: 512
@@ -713,8 +737,8 @@ spec:
                     x-kubernetes-list-type: set
                   userNamespaces:
                     description: >-
-                      Other namespaces whose Users may name this Cluster. Whoever can create a User
-                      there can give it any right.
+                      Other namespaces whose Users may reference this Cluster. Anyone who can create
+                      a User there can grant it any permission.
                     items:
                       maxLength: 63
                       minLength: 1
@@ -732,36 +756,36 @@ spec:
                 reason: NotReconciled
                 message: Waiting for the operator
                 lastTransitionTime: "1970-01-01T00:00:00Z"
-            description: What the object is, as the operator last saw it.
+            description: Most recently observed state of the object.
             properties:
               availableImage:
                 description: >-
-                  The operator's default image, while brokers keep an earlier default. As the
-                  value of the annotation `vltava.dev/upgrade-to`, it moves them to it.
+                  The operator's default image, if the brokers run an older default. To upgrade,
+                  set the `vltava.dev/upgrade-to` annotation to this value.
                 type: string
               bootstrap:
                 description: Address for clients inside Kubernetes, as `host:port`.
                 type: string
               brokers:
-                description: One entry a broker.
+                description: Status of each broker.
                 items:
-                  description: What one broker is.
+                  description: Observed state of a broker.
                   properties:
                     id:
-                      description: Kafka's node id.
+                      description: Kafka node ID.
                       format: int32
                       type: integer
                     pod:
-                      description: Name of its pod.
+                      description: Name of the broker's pod.
                       type: string
                     ready:
-                      description: Whether its current pod is ready and made from the current spec.
+                      description: Whether the broker's pod is ready and up to date.
                       type: boolean
                     waitingFor:
-                      description: What it waits for, if it is not ready.
+                      description: Reason why the broker is not ready.
                       type: string
                     zone:
-                      description: Zone of the node that it runs on, which is its rack.
+                      description: Zone of the broker's node, used as its rack.
                       type: string
                   required:
                   - id
@@ -773,26 +797,26 @@ spec:
                 - id
                 x-kubernetes-list-type: map
               clusterId:
-                description: Kafka's id of the cluster.
+                description: Kafka cluster ID.
                 type: string
               conditions:
                 description: "`Ready`, `Reconciling` and `Stalled`."
                 items:
-                  description: One condition, in Kubernetes' own shape.
+                  description: A standard Kubernetes condition.
                   properties:
                     lastTransitionTime:
                       description: When `status` last changed.
                       format: date-time
                       type: string
                     message:
-                      description: Why, for people.
+                      description: Human-readable details.
                       type: string
                     observedGeneration:
-                      description: The `metadata.generation` that this condition speaks of.
+                      description: The `metadata.generation` that this condition reflects.
                       format: int64
                       type: integer
                     reason:
-                      description: Why, as one CamelCase word of a documented list.
+                      description: Machine-readable CamelCase reason, from a documented list.
                       type: string
                     status:
                       description: "`True`, `False` or `Unknown`."
@@ -812,35 +836,35 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: The `metadata.generation` that this status speaks of.
+                description: The `metadata.generation` that this status reflects.
                 format: int64
                 type: integer
               readyReplicas:
                 default: 0
-                description: Brokers that are ready.
+                description: Number of ready brokers.
                 format: int32
                 type: integer
               replicas:
                 default: 0
-                description: Brokers that exist.
+                description: Current number of brokers.
                 format: int32
                 type: integer
               restProxy:
-                description: The REST proxy, while there is one.
+                description: Status of the REST proxy, if deployed.
                 properties:
                   message:
                     default: ""
-                    description: Why, for people.
+                    description: Human-readable details.
                     type: string
                   ready:
                     default: false
                     description: >-
-                      Whether every instance serves as the spec asks. The Cluster's own conditions
-                      speak of the brokers alone.
+                      Whether all instances are up to date and serving. The Cluster's conditions
+                      cover only the brokers.
                     type: boolean
                   readyReplicas:
                     default: 0
-                    description: Instances that are ready.
+                    description: Number of ready instances.
                     format: int32
                     type: integer
                   url:
@@ -849,49 +873,47 @@ spec:
                 type: object
               scaling:
                 description: >-
-                  Brokers that are on their way in or out. The operator writes it down before it
-                  acts, so that it goes on from here after a restart.
+                  The scaling operation in progress. The operator records it before acting, so
+                  that it can resume after a restart.
                 properties:
                   adding:
-                    description: Ids of brokers that partitions are still to move on to.
+                    description: IDs of new brokers that have yet to receive their partitions.
                     items:
                       format: int32
                       type: integer
                     type: array
                   blockedTopics:
-                    description: Topics that cannot move as things are.
+                    description: Topics that currently cannot be reassigned.
                     items:
                       type: string
                     type: array
                   bytesLeft:
-                    description: Bytes that have still to move.
+                    description: Bytes remaining to move.
                     format: int64
                     type: integer
                   bytesTotal:
-                    description: Most bytes that there were to move since `startTime`.
+                    description: Peak number of bytes to move since `startTime`.
                     format: int64
                     type: integer
                   removing:
-                    description: Ids of brokers that everything is to move off, or that are not forgotten yet.
+                    description: IDs of brokers that are being drained or are not yet unregistered.
                     items:
                       format: int32
                       type: integer
                     type: array
                   replacing:
-                    description: >-
-                      The broker whose volume is being replaced by an empty one, until it has
-                      everything again.
+                    description: The broker whose volume is being replaced. Set until it has caught up.
                     properties:
                       claimUid:
-                        description: UID of the PersistentVolumeClaim that goes.
+                        description: UID of the PersistentVolumeClaim being replaced.
                         type: string
                       directoryIds:
-                        description: "Kafka's ids of the data folders that the metadata quorum knew of the broker: that which goes, and older ones."
+                        description: "The broker's directory IDs known to the metadata quorum: the one being replaced and any older ones."
                         items:
                           type: string
                         type: array
                       id:
-                        description: Id of the broker.
+                        description: Broker ID.
                         format: int32
                         type: integer
                     required:
@@ -899,33 +921,33 @@ spec:
                     - id
                     type: object
                   startTime:
-                    description: When the moves began.
+                    description: Start time of the reassignments.
                     format: date-time
                     type: string
                 type: object
               security:
-                description: How clients are let in. A cluster that is open to everybody has none.
+                description: Security status. Absent if security is disabled.
                 properties:
                   authority:
                     description: The certificate authority.
                     properties:
                       brokersNotAfter:
-                        description: When the brokers' certificate ends.
+                        description: Expiry time of the brokers' certificate.
                         type: string
                       configMap:
                         description: The ConfigMap whose `ca.crt` clients trust.
                         type: string
                       name:
-                        description: The common name of the authority that signs.
+                        description: Common name of the issuing CA.
                         type: string
                       notAfter:
-                        description: When its certificate ends.
+                        description: Expiry time of the CA certificate.
                         type: string
                       phase:
-                        description: "`Stable`; or, during a replacement, `Trusting` while everybody learns to trust the new authority, and `Issuing` while it signs all certificates anew."
+                        description: "`Stable`, or a replacement phase: `Trusting` while the new CA is distributed, then `Issuing` while certificates are reissued."
                         type: string
                       waitingFor:
-                        description: What a replacement waits for.
+                        description: The condition that a replacement is waiting for.
                         type: string
                     required:
                     - brokersNotAfter
@@ -940,7 +962,7 @@ spec:
                       description: A listener that clients can use.
                       properties:
                         authentication:
-                          description: How clients prove who they are.
+                          description: Authentication method.
                           enum:
                           - scram
                           - tls
@@ -956,7 +978,7 @@ spec:
                           type: array
                         name:
                           description: >-
-                            Its name. Every protected cluster has `scram` and `mtls`, for clients inside
+                            Listener name. Every secured cluster has `scram` and `mtls` for clients inside
                             Kubernetes.
                           type: string
                       required:
@@ -970,8 +992,8 @@ spec:
                     x-kubernetes-list-type: map
                   mode:
                     description: >-
-                      The mode that all brokers have reached. On the way to `disabled` it says so
-                      first, so that clients and workers change over.
+                      The mode that all brokers have reached. A transition to `disabled` is reported
+                      in advance, so that clients and workers can switch.
                     enum:
                     - disabled
                     - optional
@@ -985,11 +1007,13 @@ spec:
                 type: string
               version:
                 description: >-
-                  The version that the brokers reported when all of them last served; several are
-                  separated by commas.
+                  Broker version, as of the last time all brokers were serving. Multiple versions
+                  are separated by commas.
                 type: string
               volumes:
-                description: Volumes of brokers that are or were. Once there is one, the storage class stays.
+                description: >-
+                  Number of volumes of current and former brokers. Once a volume exists, the
+                  storage class is immutable.
                 format: int32
                 type: integer
             type: object
@@ -997,12 +1021,12 @@ spec:
         - spec
         type: object
         x-kubernetes-validations:
-        - message: "the name of a Cluster has lower case letters, digits and '-' only, and begins with a letter: the names of its Services and pods grow from it"
+        - message: "the name of a Cluster has lower case letters, digits and '-' only, and begins with a letter: the names of its Services and pods are derived from it"
           rule: self.metadata.name.find('^[a-z][a-z0-9-]*$') != ''
         - fieldPath: .spec.brokers.storage.storageClassName
           message: "storageClassName cannot be changed once there is a volume: it stays in its storage class"
           rule: "!has(oldSelf.status) || !has(oldSelf.status.volumes) || (has(self.spec.brokers.storage.storageClassName) ? has(oldSelf.spec.brokers.storage.storageClassName) && self.spec.brokers.storage.storageClassName == oldSelf.spec.brokers.storage.storageClassName : !has(oldSelf.spec.brokers.storage.storageClassName))"
-        - message: "the name of a Cluster has at most 40 characters: the names of its pods and volumes grow from it"
+        - message: "the name of a Cluster has at most 40 characters: the names of its pods and volumes are derived from it"
           rule: size(self.metadata.name) <= 40
     served: true
     storage: true

@@ -19,11 +19,11 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: Whether every instance serves as the spec asks.
+    - description: Whether all instances are ready and match the spec.
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: Why, in a word.
+    - description: Reason of the Ready condition.
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Status
       type: string
@@ -31,7 +31,7 @@ spec:
       jsonPath: .spec.clusterRef.name
       name: Cluster
       type: string
-    - description: Instances that the spec asks for.
+    - description: Desired number of instances.
       jsonPath: .spec.replicas
       name: Instances
       type: integer
@@ -44,11 +44,11 @@ spec:
       name: REST
       priority: 1
       type: string
-    - description: Since the object was created.
+    - description: Time since the object was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    - description: Why, for people.
+    - description: Message of the Ready condition.
       jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       type: string
@@ -60,10 +60,10 @@ spec:
           Deleting it stops the instances; the schemas stay in their topic.
         properties:
           spec:
-            description: What the schema registry should be.
+            description: Desired state of the schema registry.
             properties:
               clusterRef:
-                description: Cluster that keeps the schemas.
+                description: Cluster that stores the schemas.
                 properties:
                   name:
                     description: Name of the object, in the same namespace.
@@ -79,18 +79,18 @@ spec:
                   schema.registry.group.id: schema-registry
                   schema.compatibility.level: BACKWARD
                 description: >-
-                  Configuration, by the keys of Confluent's registry. A change restarts the
-                  instances one at a time.
+                  Configuration, using Confluent Schema Registry keys. Changes trigger a rolling
+                  restart.
                 properties:
                   kafkastore.topic:
                     default: _schemas
-                    description: Topic that keeps the schemas. It is made if it is missing.
+                    description: Topic that stores the schemas. Created if missing.
                     maxLength: 249
                     minLength: 1
                     pattern: ^[a-zA-Z0-9._-]+$
                     type: string
                   kafkastore.topic.replication.factor:
-                    description: "Replicas of that topic if it has to be made. Default: 3, or the number of brokers if that is less."
+                    description: "Replication factor for creating the schemas topic. Default: 3, or the number of brokers if lower."
                     format: int32
                     maximum: 32767
                     minimum: 1
@@ -111,7 +111,7 @@ spec:
                     type: string
                 type: object
               image:
-                description: "Container image of the instances. Default: the image that the operator was installed with when the instances were created; an upgrade of the operator does not change it and so restarts nothing."
+                description: "Container image of the instances. Default: the operator's default image at the time they were created, so upgrading the operator does not restart them."
                 maxLength: 512
                 minLength: 1
                 type: string
@@ -120,19 +120,19 @@ spec:
                 properties:
                   affinity:
                     description: >-
-                      As in a pod. The operator's own `podAntiAffinity`, which prefers a node for
-                      each pod, stays unless this has one.
+                      Affinity, as in a pod spec. The default `podAntiAffinity`, which prefers one
+                      pod per node, applies unless overridden here.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   annotations:
                     additionalProperties:
                       type: string
-                    description: Annotations of the pods, beside the operator's own.
+                    description: Additional pod annotations.
                     type: object
                   imagePullSecrets:
-                    description: Secrets with which the image is pulled.
+                    description: Secrets for pulling the image.
                     items:
-                      description: A name in the same namespace.
+                      description: A reference to an object in the same namespace.
                       properties:
                         name:
                           description: Name of the object, in the same namespace.
@@ -147,7 +147,7 @@ spec:
                   labels:
                     additionalProperties:
                       type: string
-                    description: Labels of the pods, beside the operator's own.
+                    description: Additional pod labels.
                     type: object
                   nodeSelector:
                     additionalProperties:
@@ -160,14 +160,16 @@ spec:
                     minLength: 1
                     type: string
                   tolerations:
-                    description: As in a pod.
+                    description: Tolerations, as in a pod spec.
                     items:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     maxItems: 64
                     type: array
                   topologySpreadConstraints:
-                    description: As in a pod. They replace the operator's own, which prefer an even spread.
+                    description: >-
+                      Topology spread constraints, as in a pod spec. They replace the defaults, which
+                      prefer an even spread.
                     items:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -177,25 +179,25 @@ spec:
               replicas:
                 default: 1
                 description: >-
-                  Number of instances. All of them answer; one leads, and the others forward
-                  changes to it.
+                  Number of instances. All serve requests, and followers forward writes to the
+                  leader.
                 format: int32
                 maximum: 100
                 minimum: 1
                 type: integer
               resources:
-                description: "CPU and memory of each instance. Default: 50m and 64Mi are requested, 512Mi is the limit."
+                description: "CPU and memory of each instance. Default: requests of 50m and 64Mi, and a 512Mi memory limit."
                 properties:
                   limits:
                     additionalProperties:
                       x-kubernetes-preserve-unknown-fields: true
-                    description: What the container may use at most.
+                    description: Resource limits.
                     maxProperties: 16
                     type: object
                   requests:
                     additionalProperties:
                       x-kubernetes-preserve-unknown-fields: true
-                    description: "What the scheduler sets aside, such as `cpu: 500m` and `memory: 1Gi`."
+                    description: "Resource requests, such as `cpu: 500m` and `memory: 1Gi`."
                     maxProperties: 16
                     type: object
                 type: object
@@ -210,26 +212,26 @@ spec:
                 reason: NotReconciled
                 message: Waiting for the operator
                 lastTransitionTime: "1970-01-01T00:00:00Z"
-            description: What the object is, as the operator last saw it.
+            description: Most recently observed state of the object.
             properties:
               conditions:
                 description: "`Ready`, `Reconciling` and `Stalled`."
                 items:
-                  description: One condition, in Kubernetes' own shape.
+                  description: A standard Kubernetes condition.
                   properties:
                     lastTransitionTime:
                       description: When `status` last changed.
                       format: date-time
                       type: string
                     message:
-                      description: Why, for people.
+                      description: Human-readable details.
                       type: string
                     observedGeneration:
-                      description: The `metadata.generation` that this condition speaks of.
+                      description: The `metadata.generation` that this condition reflects.
                       format: int64
                       type: integer
                     reason:
-                      description: Why, as one CamelCase word of a documented list.
+                      description: Machine-readable CamelCase reason, from a documented list.
                       type: string
                     status:
                       description: "`True`, `False` or `Unknown`."
@@ -249,17 +251,17 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: The `metadata.generation` that this status speaks of.
+                description: The `metadata.generation` that this status reflects.
                 format: int64
                 type: integer
               readyReplicas:
                 default: 0
-                description: Instances that are ready.
+                description: Number of ready instances.
                 format: int32
                 type: integer
               replicas:
                 default: 0
-                description: Instances that exist.
+                description: Current number of instances.
                 format: int32
                 type: integer
               selector:
@@ -273,15 +275,15 @@ spec:
         - spec
         type: object
         x-kubernetes-validations:
-        - message: "the name of a SchemaRegistry has lower case letters, digits and '-' only, and begins with a letter: the names of its Services and pods grow from it"
+        - message: "the name of a SchemaRegistry has lower case letters, digits and '-' only, and begins with a letter: the names of its Services and pods are derived from it"
           rule: self.metadata.name.find('^[a-z][a-z0-9-]*$') != ''
         - fieldPath: .spec.clusterRef
           message: "clusterRef cannot be changed once the instances exist: the schemas live in the cluster; create another SchemaRegistry instead"
           rule: "!has(oldSelf.status) || !has(oldSelf.status.selector) || (self.spec.clusterRef.name == oldSelf.spec.clusterRef.name)"
         - fieldPath: .spec.config
-          message: "kafkastore.topic cannot be changed once the instances exist: ids in records would stand for other schemas; create another SchemaRegistry instead"
+          message: "kafkastore.topic cannot be changed once the instances exist: ids in records would refer to other schemas; create another SchemaRegistry instead"
           rule: "!has(oldSelf.status) || !has(oldSelf.status.selector) || (self.spec.config.kafkastore__dot__topic == oldSelf.spec.config.kafkastore__dot__topic)"
-        - message: "the name of a SchemaRegistry has at most 40 characters: the names of its pods and Services grow from it"
+        - message: "the name of a SchemaRegistry has at most 40 characters: the names of its pods and Services are derived from it"
           rule: size(self.metadata.name) <= 40
     served: true
     storage: true

@@ -19,11 +19,11 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: Whether every worker runs what the spec asks.
+    - description: Whether all workers are running the current spec.
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: Why, in a word.
+    - description: Reason of the Ready condition.
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Status
       type: string
@@ -31,7 +31,7 @@ spec:
       jsonPath: .spec.clusterRef.name
       name: Cluster
       type: string
-    - description: Workers that the spec asks for.
+    - description: Desired number of workers.
       jsonPath: .spec.replicas
       name: Workers
       type: integer
@@ -43,11 +43,11 @@ spec:
       jsonPath: .status.lag
       name: Lag
       type: integer
-    - description: Since the object was created.
+    - description: Time since the object was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    - description: Why, for people.
+    - description: Message of the Ready condition.
       jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       type: string
@@ -57,15 +57,17 @@ spec:
         description: "A Kafka Streams application: it reads topics, works on their records step by step with CEL expressions, and writes topics. Its state is kept in volumes and in changelog topics. Deleting it stops the workers."
         properties:
           spec:
-            description: What the application should be.
+            description: Desired state of the application.
             properties:
               access:
-                description: "Rights on a protected cluster, beside those that sources, tables and pipelines need: for a topology that is built into `image`."
+                description: >-
+                  Permissions on a secured cluster in addition to those derived from sources,
+                  tables and pipelines. Use this for a topology built into `image`.
                 properties:
                   groups:
                     description: >-
-                      Consumer groups that they may use and delete. That of a sink connector is
-                      `connect-` and its name.
+                      Consumer groups that the workers may use and delete. A sink connector's group
+                      is `connect-NAME`.
                     items:
                       maxLength: 249
                       minLength: 1
@@ -73,7 +75,7 @@ spec:
                     maxItems: 256
                     type: array
                   reads:
-                    description: Topics that they may read.
+                    description: Topics that the workers may read.
                     items:
                       maxLength: 249
                       pattern: ^([a-zA-Z0-9._-]+\*?|\*)$
@@ -81,7 +83,7 @@ spec:
                     maxItems: 256
                     type: array
                   writes:
-                    description: Topics that they may write and create.
+                    description: Topics that the workers may write and create.
                     items:
                       maxLength: 249
                       pattern: ^([a-zA-Z0-9._-]+\*?|\*)$
@@ -107,19 +109,19 @@ spec:
                 - name
                 type: object
               image:
-                description: "Container image of the workers. Default: the image that the operator was installed with when the workers were created, or last restarted for an edit of what they compute; an upgrade of the operator does not change it and so restarts nothing. An image that was written here and is taken away again gives way to the one that the operator is installed with by then."
+                description: "Container image of the workers. Default: the operator's default image at the time the workers were created or last restarted for a processing change, so upgrading the operator does not restart them. Removing this field switches to the operator's current default."
                 maxLength: 512
                 minLength: 1
                 type: string
               pipelines:
                 description: >-
-                  What is done with them, step by step. Without pipelines, the workers run the
-                  topology that is built into `image`.
+                  Processing pipelines. If omitted, the workers run the topology built into
+                  `image`.
                 items:
-                  description: A chain of steps from one input to, perhaps, one topic.
+                  description: A chain of steps with one input and an optional output topic.
                   properties:
                     from:
-                      description: "What it reads: the name of a source, of a table, or of an earlier pipeline."
+                      description: "Name of the input: a source, a table or an earlier pipeline."
                       maxLength: 63
                       minLength: 1
                       type: string
@@ -130,38 +132,36 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
                     steps:
-                      description: What is done, in this order.
+                      description: Steps to apply, in order.
                       items:
                         description: >-
                           One step. The name is mandatory because it names the step's state, which must
                           survive every edit.
                         properties:
                           aggregate:
-                            description: Folds the records of each group into a value of any type, into a table.
+                            description: >-
+                              Aggregates the records of each group into a value of any type, producing a
+                              table.
                             properties:
                               add:
-                                description: >-
-                                  CEL expression of the value after a record came into the group. `agg` is the
-                                  value before.
+                                description: CEL expression that adds a record to the current aggregate, `agg`.
                                 maxLength: 4096
                                 minLength: 1
                                 type: string
                               init:
-                                description: CEL expression of a new group's value.
+                                description: CEL expression for the initial aggregate.
                                 maxLength: 4096
                                 minLength: 1
                                 type: string
                               merge:
-                                description: >-
-                                  CEL expression of the value after two sessions became one. `agg` and `value`
-                                  are their values.
+                                description: CEL expression that merges the aggregates of two sessions, `agg` and `value`.
                                 maxLength: 4096
                                 minLength: 1
                                 type: string
                               subtract:
                                 description: >-
-                                  CEL expression of the value after a record left the group, as happens when a
-                                  table's row changes. `agg` is the value before.
+                                  CEL expression that removes a record from the current aggregate, `agg`, when a
+                                  table row changes.
                                 maxLength: 4096
                                 minLength: 1
                                 type: string
@@ -171,38 +171,36 @@ spec:
                             type: object
                           cogroup:
                             description: >-
-                              Folds the records of a grouped stream and of further streams into one value for
-                              each key, into a table. After `windowedBy`, all of them are aggregated in those
-                              windows. Their topics must have the same number of partitions.
+                              Aggregates a grouped stream and additional streams into a table with one value
+                              per key. After `windowedBy`, the windows apply to all streams. Their topics must
+                              have the same number of partitions.
                             properties:
                               add:
                                 description: >-
-                                  CEL expression of the value after a record of this stream came into the group.
-                                  `agg` is the value before.
+                                  CEL expression that adds a record of this stream to the current aggregate,
+                                  `agg`.
                                 maxLength: 4096
                                 minLength: 1
                                 type: string
                               init:
-                                description: CEL expression of a new group's value.
+                                description: CEL expression for the initial aggregate.
                                 maxLength: 4096
                                 minLength: 1
                                 type: string
                               merge:
-                                description: >-
-                                  CEL expression of the value after two sessions became one. `agg` and `value`
-                                  are their values.
+                                description: CEL expression that merges the aggregates of two sessions, `agg` and `value`.
                                 maxLength: 4096
                                 minLength: 1
                                 type: string
                               with:
-                                description: The further streams.
+                                description: The additional streams.
                                 items:
-                                  description: A further stream of a `cogroup`.
+                                  description: An additional stream of a `cogroup`.
                                   properties:
                                     add:
                                       description: >-
-                                        CEL expression of the value after one of its records came into the group. `agg`
-                                        is the value before.
+                                        CEL expression that adds a record of this stream to the current aggregate,
+                                        `agg`.
                                       maxLength: 4096
                                       minLength: 1
                                       type: string
@@ -226,7 +224,7 @@ spec:
                             - with
                             type: object
                           count:
-                            description: "Counts the records of each group, into a table of longs. It has no settings: write `{}`."
+                            description: "Counts the records of each group, producing a table of longs. It has no settings: write `{}`."
                             type: object
                           filter:
                             description: >-
@@ -234,7 +232,7 @@ spec:
                               holds. A row that no longer passes is deleted.
                             properties:
                               materialized:
-                                description: "On a table: keeps the resulting rows in a store that has the step's name, so that joins need not compute them again. Default: false."
+                                description: "For a table, materializes the result in a store named after the step, so that joins do not recompute it. Default: false."
                                 type: boolean
                               where:
                                 description: CEL expression that is true for the records to keep.
@@ -250,7 +248,7 @@ spec:
                               holds.
                             properties:
                               materialized:
-                                description: "On a table: keeps the resulting rows in a store that has the step's name, so that joins need not compute them again. Default: false."
+                                description: "For a table, materializes the result in a store named after the step, so that joins do not recompute it. Default: false."
                                 type: boolean
                               where:
                                 description: CEL expression that is true for the records to drop.
@@ -261,7 +259,9 @@ spec:
                             - where
                             type: object
                           flatMap:
-                            description: "Makes any number of records, with keys of their own, of each record of a stream: one for each element of a list."
+                            description: >-
+                              Transforms each record of a stream into zero or more records with new keys, one
+                              per element of a list.
                             properties:
                               each:
                                 description: CEL expression of the list.
@@ -283,7 +283,9 @@ spec:
                             - key
                             type: object
                           flatMapValues:
-                            description: Makes any number of values of each record of a stream, one record each.
+                            description: >-
+                              Transforms each record of a stream into zero or more records, one per value in
+                              a list.
                             properties:
                               value:
                                 description: CEL expression of the list of values.
@@ -299,7 +301,7 @@ spec:
                               pipeline.
                             properties:
                               message:
-                                description: CEL expression of what is logged.
+                                description: CEL expression for the log message.
                                 maxLength: 4096
                                 minLength: 1
                                 type: string
@@ -308,8 +310,8 @@ spec:
                             type: object
                           groupBy:
                             description: >-
-                              Groups the records of a stream, or the rows of a table, by a new key, through a
-                              repartition topic. What has a null key or value belongs to no group.
+                              Groups a stream or table by a new key, through a repartition topic. Records
+                              with a null key or value are not grouped.
                             properties:
                               key:
                                 description: CEL expression of the group's key.
@@ -317,7 +319,7 @@ spec:
                                 minLength: 1
                                 type: string
                               value:
-                                description: "CEL expression of the value that goes into the group. Default: the value."
+                                description: "CEL expression for the grouped value. Default: the record's value."
                                 maxLength: 4096
                                 minLength: 1
                                 type: string
@@ -325,14 +327,13 @@ spec:
                             - key
                             type: object
                           groupByKey:
-                            description: "Groups the records of a stream by the key that they have; through a repartition topic only if a step has changed the key. It has no settings: write `{}`."
+                            description: "Groups a stream by its existing key. Repartitions only if an earlier step changed the key. It has no settings: write `{}`."
                             type: object
                           join:
                             description: >-
-                              Joins two streams within a window of time, a stream with the rows of a table,
-                              or two tables. What has no partner has no result. Unless there is a `foreignKey`
-                              or a global table, both sides need the same type of key and the same number of
-                              partitions.
+                              Inner join of two streams within a time window, a stream and a table, or two
+                              tables. Unmatched records produce no result. Except with a `foreignKey` or a global
+                              table, both sides need the same key type and number of partitions.
                             properties:
                               after:
                                 description: "For two streams: how much later than the left record the right one may be. Default: `within`, or else `0s`."
@@ -345,12 +346,12 @@ spec:
                                 minLength: 1
                                 type: string
                               foreignKey:
-                                description: "For two tables, or a stream and a global table: CEL expression, over `key` and `value` on the left, of the key of the row on the right. Default: the key on the left."
+                                description: "For two tables, or a stream and a global table: CEL expression that computes the right row's key from the left `key` and `value`. Default: the left key."
                                 maxLength: 4096
                                 minLength: 1
                                 type: string
                               grace:
-                                description: "For two streams: how late a record may come and still find its partners. For a stream and a versioned table: how long records wait for rows that come late. Default: `0s`."
+                                description: "For two streams: how late a record may arrive and still be joined. For a stream and a versioned table: how long records wait for late rows. Default: `0s`."
                                 maxLength: 64
                                 minLength: 1
                                 type: string
@@ -379,8 +380,8 @@ spec:
                             type: object
                           leftJoin:
                             description: >-
-                              As `join`, but what is on the left and has no partner has a result, with
-                              `right` null. For two streams it is emitted once later records have closed its window.
+                              Like `join`, but an unmatched left record produces a result with a null
+                              `right`. For two streams, that result is emitted once later records close the window.
                             properties:
                               after:
                                 description: "For two streams: how much later than the left record the right one may be. Default: `within`, or else `0s`."
@@ -393,12 +394,12 @@ spec:
                                 minLength: 1
                                 type: string
                               foreignKey:
-                                description: "For two tables, or a stream and a global table: CEL expression, over `key` and `value` on the left, of the key of the row on the right. Default: the key on the left."
+                                description: "For two tables, or a stream and a global table: CEL expression that computes the right row's key from the left `key` and `value`. Default: the left key."
                                 maxLength: 4096
                                 minLength: 1
                                 type: string
                               grace:
-                                description: "For two streams: how late a record may come and still find its partners. For a stream and a versioned table: how long records wait for rows that come late. Default: `0s`."
+                                description: "For two streams: how late a record may arrive and still be joined. For a stream and a versioned table: how long records wait for late rows. Default: `0s`."
                                 maxLength: 64
                                 minLength: 1
                                 type: string
@@ -426,7 +427,7 @@ spec:
                             - with
                             type: object
                           map:
-                            description: Makes a new key and a new value of each record of a stream.
+                            description: Transforms the key and value of each record of a stream.
                             properties:
                               key:
                                 description: CEL expression of the key.
@@ -443,10 +444,10 @@ spec:
                             - value
                             type: object
                           mapValues:
-                            description: Makes a new value of each record of a stream, or of each row of a table.
+                            description: Transforms the value of each stream record or table row.
                             properties:
                               materialized:
-                                description: "On a table: keeps the resulting rows in a store that has the step's name, so that joins need not compute them again. Default: false."
+                                description: "For a table, materializes the result in a store named after the step, so that joins do not recompute it. Default: false."
                                 type: boolean
                               value:
                                 description: CEL expression of the value.
@@ -463,8 +464,8 @@ spec:
                             properties:
                               with:
                                 description: >-
-                                  Sources, earlier pipelines or branches, by name. They are streams with keys and
-                                  values of the same types as this one.
+                                  Names of sources, earlier pipelines or branches. They must be streams with the
+                                  same key and value types as this one.
                                 items:
                                   maxLength: 63
                                   minLength: 1
@@ -485,7 +486,9 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                             type: string
                           outerJoin:
-                            description: "As `leftJoin`, for both sides: either `left` or `right` may be null. It joins two streams or two tables."
+                            description: >-
+                              Like `leftJoin`, but either `left` or `right` may be null. Joins two streams or
+                              two tables.
                             properties:
                               after:
                                 description: "For two streams: how much later than the left record the right one may be. Default: `within`, or else `0s`."
@@ -498,7 +501,7 @@ spec:
                                 minLength: 1
                                 type: string
                               grace:
-                                description: "For two streams: how late a record may come and still find its partners. For a stream and a versioned table: how long records wait for rows that come late. Default: `0s`."
+                                description: "For two streams: how late a record may arrive and still be joined. For a stream and a versioned table: how long records wait for late rows. Default: `0s`."
                                 maxLength: 64
                                 minLength: 1
                                 type: string
@@ -531,7 +534,7 @@ spec:
                               record on.
                             properties:
                               message:
-                                description: CEL expression of what is logged.
+                                description: CEL expression for the log message.
                                 maxLength: 4096
                                 minLength: 1
                                 type: string
@@ -542,7 +545,7 @@ spec:
                             description: "Prints each record of a stream to the worker's standard output, as `[label]: key, value`, and ends the pipeline."
                             properties:
                               label:
-                                description: "What each line begins with. Default: the step's name."
+                                description: "Prefix of each line. Default: the step's name."
                                 maxLength: 253
                                 minLength: 1
                                 type: string
@@ -552,20 +555,18 @@ spec:
                             type: boolean
                           reduce:
                             description: >-
-                              Folds the values of each group into one value of the same type, into a table. A
-                              group begins with its first value.
+                              Combines the values of each group into one value of the same type, producing a
+                              table. The first value is the initial aggregate.
                             properties:
                               add:
-                                description: >-
-                                  CEL expression of the value after a record came into the group. `agg` is the
-                                  value before.
+                                description: CEL expression that adds a record to the current aggregate, `agg`.
                                 maxLength: 4096
                                 minLength: 1
                                 type: string
                               subtract:
                                 description: >-
-                                  CEL expression of the value after a record left the group, as happens when a
-                                  table's row changes. `agg` is the value before.
+                                  CEL expression that removes a record from the current aggregate, `agg`, when a
+                                  table row changes.
                                 maxLength: 4096
                                 minLength: 1
                                 type: string
@@ -574,18 +575,18 @@ spec:
                             type: object
                           repartition:
                             description: >-
-                              Sends a stream through a repartition topic, so that records with one key meet
-                              in one task. A record without a key is dropped.
+                              Sends a stream through a repartition topic, so that records with the same key
+                              reach the same task. Records without a key are dropped.
                             properties:
                               partitions:
-                                description: "Partitions of the topic, and so tasks of the steps that follow. It cannot be changed later. Default: as many as the stream has."
+                                description: "Number of partitions, and thus of downstream tasks. Cannot be changed later. Default: the stream's partition count."
                                 format: int32
                                 maximum: 65535
                                 minimum: 1
                                 type: integer
                             type: object
                           selectKey:
-                            description: Makes a new key of each record of a stream.
+                            description: Sets a new key for each record of a stream.
                             properties:
                               key:
                                 description: CEL expression of the key.
@@ -597,9 +598,9 @@ spec:
                             type: object
                           split:
                             description: >-
-                              Gives each record of a stream to the first branch whose condition holds. Later
-                              pipelines read a branch by its name. Records of no branch go on in this pipeline,
-                              which may also end here.
+                              Routes each record of a stream to the first matching branch. Later pipelines
+                              read a branch by name. Unmatched records continue in this pipeline, which may also
+                              end here.
                             properties:
                               branches:
                                 description: The branches, in the order in which they are tried.
@@ -613,7 +614,7 @@ spec:
                                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                                       type: string
                                     where:
-                                      description: CEL expression that is true for its records.
+                                      description: CEL expression that selects the branch's records.
                                       maxLength: 4096
                                       minLength: 1
                                       type: string
@@ -628,20 +629,23 @@ spec:
                             - branches
                             type: object
                           suppress:
-                            description: "Holds back the updates of a table, and forwards only the latest of each key. Time is that of the records: nothing is forwarded while none arrive. Give `untilTimeLimit` or `untilWindowCloses`."
+                            description: >-
+                              Buffers the updates of a table and emits only the latest per key. It uses
+                              stream time, so nothing is emitted while no records arrive. Set `untilTimeLimit` or
+                              `untilWindowCloses`.
                             properties:
                               maxBytes:
-                                description: "Most bytes that a task holds back. Default: any number."
+                                description: "Maximum number of bytes buffered per task. Default: unlimited."
                                 format: int64
                                 minimum: 0
                                 type: integer
                               maxRecords:
-                                description: "Most keys that a task holds back. Default: any number, since the buffer is on disk."
+                                description: "Maximum number of keys buffered per task. Default: unlimited, since the buffer is on disk."
                                 format: int64
                                 minimum: 0
                                 type: integer
                               untilTimeLimit:
-                                description: How long a key is held back from its first update on, such as `30s`.
+                                description: How long a key is buffered after its first update, such as `30s`.
                                 maxLength: 64
                                 minLength: 1
                                 type: string
@@ -651,7 +655,7 @@ spec:
                                   period is over.
                                 type: boolean
                               whenFull:
-                                description: "What happens beyond these limits: `emitEarly` forwards the keys that have waited longest, and `fail` stops the application. Default: `emitEarly` with `untilTimeLimit`, and `fail` with `untilWindowCloses`."
+                                description: "Action when the buffer is full: `emitEarly` emits the oldest keys, and `fail` stops the application. Default: `emitEarly` with `untilTimeLimit`, and `fail` with `untilWindowCloses`."
                                 enum:
                                 - emitEarly
                                 - fail
@@ -673,23 +677,23 @@ spec:
                             type: object
                           windowedBy:
                             description: >-
-                              Divides the groups of a stream into windows of event time, for `count`,
-                              `aggregate`, `reduce` or `cogroup`. Give one kind of windows. Below the aggregation,
-                              expressions have `window.start` and `window.end`, in milliseconds since 1970.
+                              Divides a grouped stream into event-time windows for `count`, `aggregate`,
+                              `reduce` or `cogroup`. Set exactly one window type. After the aggregation,
+                              expressions can use `window.start` and `window.end`, in milliseconds since the Unix epoch.
                             properties:
                               emit:
-                                description: "When a window's result is forwarded: `onWindowUpdate`, whenever it changes, or `onWindowClose`, once, when a later record has closed the window. Default: `onWindowUpdate`."
+                                description: "When to emit a window's result. `onWindowUpdate` emits every change. `onWindowClose` emits once, when a later record closes the window. Default: `onWindowUpdate`."
                                 enum:
                                 - onWindowUpdate
                                 - onWindowClose
                                 type: string
                               grace:
-                                description: "How long after its end, and a session's gap, a window still takes records. Later ones are dropped. Default: `0s`."
+                                description: "How long a window accepts records after its end, plus the gap for sessions. Later records are dropped. Default: `0s`."
                                 maxLength: 64
                                 minLength: 1
                                 type: string
                               hopping:
-                                description: Windows that overlap. They exclude their end.
+                                description: Overlapping windows. The end is exclusive.
                                 properties:
                                   advance:
                                     description: Time between the starts of two windows, such as `1m`.
@@ -707,18 +711,22 @@ spec:
                                 type: object
                               session:
                                 description: >-
-                                  Longest gap between two records of a session. A session reaches from its first
-                                  record to its last.
+                                  Maximum inactivity gap within a session. A session spans from its first record
+                                  to its last.
                                 maxLength: 64
                                 minLength: 1
                                 type: string
                               sliding:
-                                description: "Size of windows that follow the records: one ends at each record, and one starts just after it. They include their end."
+                                description: >-
+                                  Size of sliding windows. One window ends at each record and another starts just
+                                  after it. The end is inclusive.
                                 maxLength: 64
                                 minLength: 1
                                 type: string
                               tumbling:
-                                description: Size of windows that follow each other, such as `1m`. They exclude their end.
+                                description: >-
+                                  Size of consecutive, non-overlapping windows, such as `1m`. The end is
+                                  exclusive.
                                 maxLength: 64
                                 minLength: 1
                                 type: string
@@ -727,7 +735,7 @@ spec:
                         - name
                         type: object
                         x-kubernetes-validations:
-                        - message: "a step has exactly one operation beside its name: mapValues, map, selectKey, flatMapValues, flatMap, filter, filterNot, groupBy, groupByKey, windowedBy, count, aggregate, reduce, cogroup, suppress, join, leftJoin, outerJoin, toStream, toTable, merge, split, repartition, peek, foreach or print"
+                        - message: "a step has exactly one operation in addition to its name: mapValues, map, selectKey, flatMapValues, flatMap, filter, filterNot, groupBy, groupByKey, windowedBy, count, aggregate, reduce, cogroup, suppress, join, leftJoin, outerJoin, toStream, toTable, merge, split, repartition, peek, foreach or print"
                           rule: "[has(self.mapValues), has(self.map), has(self.selectKey), has(self.flatMapValues), has(self.flatMap), has(self.filter), has(self.filterNot), has(self.groupBy), has(self.groupByKey), has(self.windowedBy), has(self.count), has(self.aggregate), has(self.reduce), has(self.cogroup), has(self.suppress), has(self.join), has(self.leftJoin), has(self.outerJoin), has(self.toStream), has(self.toTable), has(self.merge), has(self.split), has(self.repartition), has(self.peek), has(self.foreach), has(self.print)].exists_one(x, x)"
                       maxItems: 64
                       type: array
@@ -773,17 +781,17 @@ spec:
                           minLength: 1
                           type: string
                         route:
-                          description: Chooses another topic for some records.
+                          description: Routes some records to other topics.
                           properties:
                             by:
                               description: >-
-                                CEL expression of the name of a record's topic; null means `topic`. A record
-                                fails whose topic is neither that nor one of `topics`.
+                                CEL expression for a record's destination topic. Null means `topic`. The record
+                                fails unless the result is `topic` or is listed in `topics`.
                               maxLength: 4096
                               minLength: 1
                               type: string
                             topics:
-                              description: The other topics that may be chosen.
+                              description: Additional allowed destination topics.
                               items:
                                 maxLength: 249
                                 minLength: 1
@@ -831,7 +839,7 @@ spec:
                           - jsonSchema
                           type: string
                         valueSchema:
-                          description: The same for values, with the subject `<topic>-value`.
+                          description: "For values in `avro`, `protobuf` or `jsonSchema`: the text of their schema, which is registered under the subject `<topic>-value`. Default: the latest version of that subject when the worker starts."
                           maxLength: 262144
                           minLength: 1
                           type: string
@@ -858,19 +866,19 @@ spec:
                 properties:
                   affinity:
                     description: >-
-                      As in a pod. The operator's own `podAntiAffinity`, which prefers a node for
-                      each pod, stays unless this has one.
+                      Affinity, as in a pod spec. The default `podAntiAffinity`, which prefers one
+                      pod per node, applies unless overridden here.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   annotations:
                     additionalProperties:
                       type: string
-                    description: Annotations of the pods, beside the operator's own.
+                    description: Additional pod annotations.
                     type: object
                   imagePullSecrets:
-                    description: Secrets with which the image is pulled.
+                    description: Secrets for pulling the image.
                     items:
-                      description: A name in the same namespace.
+                      description: A reference to an object in the same namespace.
                       properties:
                         name:
                           description: Name of the object, in the same namespace.
@@ -885,7 +893,7 @@ spec:
                   labels:
                     additionalProperties:
                       type: string
-                    description: Labels of the pods, beside the operator's own.
+                    description: Additional pod labels.
                     type: object
                   nodeSelector:
                     additionalProperties:
@@ -898,14 +906,16 @@ spec:
                     minLength: 1
                     type: string
                   tolerations:
-                    description: As in a pod.
+                    description: Tolerations, as in a pod spec.
                     items:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     maxItems: 64
                     type: array
                   topologySpreadConstraints:
-                    description: As in a pod. They replace the operator's own, which prefer an even spread.
+                    description: >-
+                      Topology spread constraints, as in a pod spec. They replace the defaults, which
+                      prefer an even spread.
                     items:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -916,12 +926,12 @@ spec:
                 description: How records are processed.
                 properties:
                   cacheMaxBytes:
-                    description: "Kafka Streams' `statestore.cache.max.bytes`: the size of a worker's cache that merges updates. Of a table's changes on their way to your topics, and with `exactly_once_v2` also to further state, only the latest of each key goes on: at the next commit, or when the cache is full. Default: 0, which passes each change on at once."
+                    description: "Kafka Streams' `statestore.cache.max.bytes`: the size of a worker's record cache. Only the latest table update per key is forwarded, on commit or when the cache is full. This applies to output topics, and with `exactly_once_v2` also to downstream state. Default: 0, which forwards every update immediately."
                     format: int64
                     minimum: 0
                     type: integer
                   commitIntervalMs:
-                    description: "Kafka Streams' `commit.interval.ms`: how often offsets are committed and results are written, in milliseconds. Default: 30000, and 100 with transactions. A worker that changes to transactions by itself commits at least every 100 ms."
+                    description: "Kafka Streams' `commit.interval.ms`: how often offsets are committed and results are written, in milliseconds. Default: 30000, and 100 with transactions. A worker that enables transactions automatically commits at least every 100 ms."
                     format: int32
                     maximum: 3600000
                     minimum: 1
@@ -933,24 +943,24 @@ spec:
                     pattern: ^[a-zA-Z0-9._-]+$
                     type: string
                   errors:
-                    description: "What is done about a record that fails: `deadLetter` writes it to the dead-letter topic, `skip` logs and counts it, `stop` stops the worker before it."
+                    description: "Handling of failed records: `deadLetter` writes the record to the dead-letter topic, `skip` logs and counts it, and `stop` stops the worker before it."
                     properties:
                       deserialization:
-                        description: "For a record whose key, value or timestamp cannot be read. Default: `deadLetter`."
+                        description: "Handler for a record whose key, value or timestamp cannot be read. Default: `deadLetter`."
                         enum:
                         - deadLetter
                         - skip
                         - stop
                         type: string
                       processing:
-                        description: "For a record on which a step fails. Default: `deadLetter`."
+                        description: "Handler for a record on which a step fails. Default: `deadLetter`."
                         enum:
                         - deadLetter
                         - skip
                         - stop
                         type: string
                       production:
-                        description: "For a record with a result that cannot be serialized, or that its topic refuses. Default: `deadLetter`."
+                        description: "Handler for a record whose result cannot be serialized or is rejected by its topic. Default: `deadLetter`."
                         enum:
                         - deadLetter
                         - skip
@@ -970,75 +980,75 @@ spec:
                     - at_least_once
                     type: string
                   maxRecordBytes:
-                    description: "Kafka Streams' `max.request.size`: the longest row that the application's state may have, key and value together, in bytes. A record that would make a longer one is a dead letter. Default: 1048576."
+                    description: "Kafka Streams' `max.request.size`: the maximum size of a state row, including key and value, in bytes. A record that would exceed it becomes a dead letter. Default: 1048576."
                     format: int32
                     maximum: 8388608
                     minimum: 1024
                     type: integer
                   maxResultBytes:
-                    description: "How many bytes the results of one record may take, which are in memory together. Beyond it a task with state stops the application, and in another the record fails. Default: 536870912."
+                    description: "Maximum total size of one record's results in memory, in bytes. Exceeding it stops the application if the task is stateful, and fails the record otherwise. Default: 536870912."
                     format: int64
                     minimum: 1024
                     type: integer
                   maxTaskIdleMs:
-                    description: "Kafka Streams' `max.task.idle.ms`: how long a task with several inputs waits for one that has no records, so as to process them in the order of their timestamps, in milliseconds. With -1 it never waits. Default: 0, which waits only for records that the brokers have already."
+                    description: "Kafka Streams' `max.task.idle.ms`: how long a task with several inputs waits for an empty one to preserve timestamp order, in milliseconds. -1 disables waiting. Default: 0, which waits only for records already on the brokers."
                     format: int64
                     minimum: -1
                     type: integer
                   maxTimestampAheadMs:
-                    description: "How far a record's timestamp may be ahead of the worker's clock where windows, versions or `suppress` go by it, in milliseconds. A record beyond it fails like one that cannot be read. Default: 86400000, which is 24 hours."
+                    description: "How far a timestamp used by windows, versioned tables or `suppress` may be ahead of the worker's clock, in milliseconds. Exceeding it is handled as a deserialization error. Default: 86400000 (24 hours)."
                     format: int64
                     minimum: 0
                     type: integer
                   standbyReplicas:
-                    description: "Kafka Streams' `num.standby.replicas`: how many other workers keep a copy of each task's state, so that one of them can take the task over without restoring it. Default: the group's `streams.num.standby.replicas`, which is 0 unless it was set."
+                    description: "Kafka Streams' `num.standby.replicas`: the number of other workers that keep a copy of each task's state, for failover without restoration. Default: the group's `streams.num.standby.replicas`, which defaults to 0."
                     format: int32
                     maximum: 32767
                     minimum: 0
                     type: integer
                   stateInMemory:
-                    description: "Keeps state in memory and not on the workers' volumes, as Kafka Streams' in-memory stores do: a worker that starts restores all of it from the changelogs. Default: false."
+                    description: "Keeps state in memory instead of on volumes, like Kafka Streams' in-memory stores. Workers restore all state from the changelogs at startup. Default: false."
                     type: boolean
                 type: object
               replicas:
                 default: 1
-                description: Number of workers. Partitions are shared out among them.
+                description: Number of workers. Partitions are distributed among them.
                 format: int32
                 maximum: 1000
                 minimum: 1
                 type: integer
               resources:
-                description: "CPU and memory of each worker. Default: 100m and 128Mi are requested, 1Gi is the limit."
+                description: "CPU and memory of each worker. Default: requests of 100m and 128Mi, and a 1Gi memory limit."
                 properties:
                   limits:
                     additionalProperties:
                       x-kubernetes-preserve-unknown-fields: true
-                    description: What the container may use at most.
+                    description: Resource limits.
                     maxProperties: 16
                     type: object
                   requests:
                     additionalProperties:
                       x-kubernetes-preserve-unknown-fields: true
-                    description: "What the scheduler sets aside, such as `cpu: 500m` and `memory: 1Gi`."
+                    description: "Resource requests, such as `cpu: 500m` and `memory: 1Gi`."
                     maxProperties: 16
                     type: object
                 type: object
               schemaRegistry:
-                description: Where the schemas of keys and values in `avro`, `protobuf` or `jsonSchema` are.
+                description: Schema registry for `avro`, `protobuf` and `jsonSchema` keys and values.
                 properties:
                   credentialsSecret:
                     description: >-
-                      Name of a Secret whose key `basic.auth.user.info` has `USER:PASSWORD` for the
-                      registry. Workers read it at their start, from the environment variable
-                      `VLTAVA_SCHEMA_REGISTRY_USER_INFO`; outside Kubernetes, set that yourself.
+                      Name of a Secret with `USER:PASSWORD` for the registry in the key
+                      `basic.auth.user.info`. Workers read it at startup from the environment variable
+                      `VLTAVA_SCHEMA_REGISTRY_USER_INFO`. Outside Kubernetes, set that variable directly.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                     type: string
                   url:
                     description: >-
-                      URLs of its instances, with commas between them. That of a SchemaRegistry
-                      `demo` is `http://demo-registry:8081`.
+                      Comma-separated URLs of the registry instances. For a SchemaRegistry named
+                      `demo`, use `http://demo-registry:8081`.
                     maxLength: 2048
                     minLength: 1
                     type: string
@@ -1079,13 +1089,13 @@ spec:
                       - jsonSchema
                       type: string
                     name:
-                      description: Name by which pipelines read it.
+                      description: Name that pipelines use to refer to the source.
                       maxLength: 63
                       minLength: 1
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
                     timestamp:
-                      description: "CEL expression of a record's event time: milliseconds since 1970, a `timestamp(…)`, or text as RFC 3339 has it. Default: the timestamp that the record has in the topic."
+                      description: "CEL expression for a record's event time: milliseconds since the Unix epoch, a `timestamp(…)` or an RFC 3339 string. Default: the record's Kafka timestamp."
                       maxLength: 4096
                       minLength: 1
                       type: string
@@ -1136,14 +1146,14 @@ spec:
                 default:
                   size: 10Gi
                 description: >-
-                  Volume of each worker, for state. State is also in changelog topics, so a lost
-                  volume costs time only.
+                  State volume of each worker. A lost volume is restored from the changelog
+                  topics.
                 properties:
                   size:
                     default: 10Gi
                     description: >-
-                      Size of the volume, as a Kubernetes quantity such as `10Gi`. It may grow where
-                      the storage class allows expansion; no volume shrinks.
+                      Volume size, as a Kubernetes quantity such as `10Gi`. It can be increased if
+                      the storage class allows expansion. Volumes cannot shrink.
                     maxLength: 32
                     minLength: 1
                     pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$
@@ -1160,7 +1170,7 @@ spec:
                   description: "A topic that is read as a table: the latest value of each key."
                   properties:
                     global:
-                      description: "Gives every worker all rows. A stream is then joined with the row of any key, without a repartition topic; the table has no other use in pipelines. Default: false."
+                      description: "Replicates all rows to every worker, so that a stream can join on any key without repartitioning. Pipelines can use a global table only in such joins. Default: false."
                       type: boolean
                     key:
                       description: "Type of the keys: `string`, `long`, `int`, `short`, `double`, `float`, `boolean`, `uuid`, `bytes`, `void` or a list such as `list(int)`, as Kafka's serializers write them; `json`; or `avro`, `protobuf` or `jsonSchema`, with a schema registry. Default: `string`."
@@ -1191,16 +1201,16 @@ spec:
                       - jsonSchema
                       type: string
                     name:
-                      description: Name by which pipelines read it; it also names the table's state.
+                      description: Name that pipelines use to refer to the table. It also names the state store.
                       maxLength: 63
                       minLength: 1
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
                     query:
-                      description: "Lets the table be read over HTTP, at every worker. Default: false."
+                      description: "Makes the table queryable over HTTP on every worker. Default: false."
                       type: boolean
                     timestamp:
-                      description: "CEL expression of a record's event time: milliseconds since 1970, a `timestamp(…)`, or text as RFC 3339 has it. Default: the timestamp that the record has in the topic."
+                      description: "CEL expression for a record's event time: milliseconds since the Unix epoch, a `timestamp(…)` or an RFC 3339 string. Default: the record's Kafka timestamp."
                       maxLength: 4096
                       minLength: 1
                       type: string
@@ -1239,7 +1249,7 @@ spec:
                       - jsonSchema
                       type: string
                     versioned:
-                      description: "Keeps the rows that each key has had for this long, such as `1h`. A stream that is joined with the table finds the row of each record's time, and an update that comes out of order changes no join of tables and no aggregate. Default: only the row that came last is kept."
+                      description: "History retention of a versioned table, such as `1h`. Stream-table joins use the row as of each record's timestamp, and table-table joins and aggregates ignore out-of-order updates. Default: only the last row received is kept."
                       maxLength: 64
                       minLength: 1
                       type: string
@@ -1260,9 +1270,9 @@ spec:
                   description: One test.
                   properties:
                     expect:
-                      description: Records that must be written, in this order for each topic, and no others.
+                      description: The exact expected output records, in order for each topic.
                       items:
-                        description: One record that a test must see written.
+                        description: An expected output record of a test.
                         properties:
                           key:
                             description: "Key, as a literal. Default: null."
@@ -1273,7 +1283,7 @@ spec:
                             minimum: 0
                             type: integer
                           to:
-                            description: Topic that it is written to.
+                            description: Expected topic.
                             maxLength: 249
                             minLength: 1
                             type: string
@@ -1286,12 +1296,12 @@ spec:
                       maxItems: 1024
                       type: array
                     input:
-                      description: Records that are read, in this order.
+                      description: Input records, in order.
                       items:
-                        description: One record that a test reads.
+                        description: An input record of a test.
                         properties:
                           from:
-                            description: Source or table that reads it, by name.
+                            description: Name of the source or table that receives the record.
                             maxLength: 63
                             minLength: 1
                             type: string
@@ -1330,14 +1340,14 @@ spec:
             - clusterRef
             type: object
             x-kubernetes-validations:
-            - message: "an application reads something: give it sources or tables"
+            - message: "an application needs input: give it sources or tables"
               rule: >-
                 has(self.image) && (!has(self.pipelines) || size(self.pipelines) == 0) ||
                 has(self.sources) && size(self.sources) > 0 || has(self.tables) && size(self.tables) >
                 0
             - message: >-
-                an application has pipelines, or else an image with a topology of its own and
-                no sources, tables, processing or tests
+                an application has pipelines, or else an image with a built-in topology and no
+                sources, tables, processing or tests
               rule: >-
                 has(self.pipelines) && size(self.pipelines) > 0 || has(self.image) &&
                 !has(self.sources) && !has(self.tables) && !has(self.processing) && !has(self.tests)
@@ -1349,7 +1359,7 @@ spec:
                 reason: NotReconciled
                 message: Waiting for the operator
                 lastTransitionTime: "1970-01-01T00:00:00Z"
-            description: What the object is, as the operator last saw it.
+            description: Most recently observed state of the object.
             properties:
               applicationId:
                 description: Kafka Streams' `application.id`.
@@ -1357,21 +1367,21 @@ spec:
               conditions:
                 description: "`Ready`, `Reconciling` and `Stalled`."
                 items:
-                  description: One condition, in Kubernetes' own shape.
+                  description: A standard Kubernetes condition.
                   properties:
                     lastTransitionTime:
                       description: When `status` last changed.
                       format: date-time
                       type: string
                     message:
-                      description: Why, for people.
+                      description: Human-readable details.
                       type: string
                     observedGeneration:
-                      description: The `metadata.generation` that this condition speaks of.
+                      description: The `metadata.generation` that this condition reflects.
                       format: int64
                       type: integer
                     reason:
-                      description: Why, as one CamelCase word of a documented list.
+                      description: Machine-readable CamelCase reason, from a documented list.
                       type: string
                     status:
                       description: "`True`, `False` or `Unknown`."
@@ -1391,51 +1401,53 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               lag:
-                description: Records that are still to be read, over all input partitions.
+                description: Total lag across all input partitions, in records.
                 format: int64
                 type: integer
               observedGeneration:
-                description: The `metadata.generation` that this status speaks of.
+                description: The `metadata.generation` that this status reflects.
                 format: int64
                 type: integer
               readyReplicas:
                 default: 0
-                description: Workers that are ready.
+                description: Number of ready workers.
                 format: int32
                 type: integer
               replicas:
                 default: 0
-                description: Workers that exist.
+                description: Current number of workers.
                 format: int32
                 type: integer
               selector:
                 description: Label selector of the workers' pods.
                 type: string
               tasks:
-                description: Tasks that run, of all workers.
+                description: Number of running tasks across all workers.
                 format: int32
                 type: integer
               volumes:
-                description: Volumes of workers that are or were. Once there is one, the storage class stays.
+                description: >-
+                  Number of volumes of current and former workers. Once a volume exists, the
+                  storage class is immutable.
                 format: int32
                 type: integer
               workers:
-                description: One entry a worker.
+                description: Status of each worker.
                 items:
-                  description: What one worker is.
+                  description: Observed state of a worker.
                   properties:
                     lag:
-                      description: Records that its tasks have still to read.
+                      description: Total lag of the worker's tasks, in records.
                       format: int64
                       type: integer
                     pod:
-                      description: Name of its pod.
+                      description: Name of the worker's pod.
                       type: string
                     state:
                       description: State that the worker reports, such as `RUNNING`.
                       type: string
                     tasks:
-                      description: Its tasks.
+                      description: Number of tasks on the worker.
                       format: int32
                       type: integer
                   required:
@@ -1451,7 +1463,7 @@ spec:
         - spec
         type: object
         x-kubernetes-validations:
-        - message: "the name of a StreamsApp has lower case letters, digits and '-' only, and begins with a letter: the names of its Services and pods grow from it"
+        - message: "the name of a StreamsApp has lower case letters, digits and '-' only, and begins with a letter: the names of its Services and pods are derived from it"
           rule: self.metadata.name.find('^[a-z][a-z0-9-]*$') != ''
         - fieldPath: .spec.clusterRef
           message: "clusterRef cannot be changed once the workers exist: offsets and state live in the cluster; create another StreamsApp instead"
@@ -1462,7 +1474,7 @@ spec:
         - fieldPath: .spec.storage.storageClassName
           message: "storageClassName cannot be changed once there is a volume: it stays in its storage class"
           rule: "!has(oldSelf.status) || !has(oldSelf.status.volumes) || (has(self.spec.storage.storageClassName) ? has(oldSelf.spec.storage.storageClassName) && self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName : !has(oldSelf.spec.storage.storageClassName))"
-        - message: "the name of a StreamsApp has at most 40 characters: the names of its pods and volumes grow from it"
+        - message: "the name of a StreamsApp has at most 40 characters: the names of its pods and volumes are derived from it"
           rule: size(self.metadata.name) <= 40
     served: true
     storage: true

@@ -19,11 +19,11 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: Whether the topic is as the spec asks.
+    - description: Whether the topic matches the spec.
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: Why, in a word.
+    - description: Reason of the Ready condition.
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Status
       type: string
@@ -39,11 +39,11 @@ spec:
       jsonPath: .status.replicas
       name: Replicas
       type: integer
-    - description: Since the object was created.
+    - description: Time since the object was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    - description: Why, for people.
+    - description: Message of the Ready condition.
       jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       type: string
@@ -51,12 +51,12 @@ spec:
     schema:
       openAPIV3Schema:
         description: >-
-          A topic of a Cluster. The operator creates it, grows it, keeps its
-          configuration as written, and leaves it alone when this object is deleted, unless
-          `deletionPolicy` says otherwise.
+          A topic of a Cluster. The operator creates it, adds partitions and reconciles
+          its configuration. Deleting this object retains the topic, unless `deletionPolicy`
+          specifies otherwise.
         properties:
           spec:
-            description: What the topic should be.
+            description: Desired state of the topic.
             properties:
               clusterRef:
                 description: Cluster that holds the topic.
@@ -73,13 +73,16 @@ spec:
                 additionalProperties:
                   x-kubernetes-preserve-unknown-fields: true
                 description: >-
-                  Topic configuration, by Kafka's keys, such as `retention.ms` or
-                  `cleanup.policy`. A key that is taken away goes back to the cluster's default.
+                  Kafka topic configuration, such as `retention.ms` or `cleanup.policy`. Removing
+                  a key restores the cluster default.
                 maxProperties: 256
                 type: object
               deletionPolicy:
                 default: retain
-                description: "What happens to the topic and its records when this object is deleted: `retain` leaves them, `delete` removes them 20 seconds later, unless another Topic object names the same topic by then."
+                description: >-
+                  Policy applied when this object is deleted. `retain` keeps the topic. `delete`
+                  deletes the topic and its records after 20 seconds, unless another Topic object
+                  references it by then.
                 enum:
                 - retain
                 - delete
@@ -87,20 +90,20 @@ spec:
               partitions:
                 default: 1
                 description: >-
-                  Number of partitions. It may grow; records with the same key may then go to
-                  another partition than before. Once the topic exists it cannot be reduced.
+                  Number of partitions. It cannot be reduced once the topic exists. Increasing it
+                  can change which partition a key maps to.
                 format: int32
                 maximum: 100000
                 minimum: 1
                 type: integer
               replicas:
-                description: "Number of replicas of each partition. Default: the cluster's `default.replication.factor` when the topic is created; where that is more by now, as after a cluster has grown, the message of `Ready` says so. It may change: replicas are added where their brokers and racks are fewest, or those taken away that are missed least; leaders stay."
+                description: "Replication factor. Default: the cluster's `default.replication.factor` when the topic is created. If that default later increases, the `Ready` message reports it. Changing this field adds replicas on the least used brokers and racks, or removes the least needed ones. Leaders do not change."
                 format: int32
                 maximum: 1000
                 minimum: 1
                 type: integer
               topicName:
-                description: "Name of the topic in Kafka, where it cannot be a Kubernetes name. Default: the object's name."
+                description: "Kafka topic name, for names that are not valid in Kubernetes. Default: the object's name."
                 maxLength: 249
                 minLength: 1
                 pattern: ^[a-zA-Z0-9._-]+$
@@ -119,26 +122,26 @@ spec:
                 reason: NotReconciled
                 message: Waiting for the operator
                 lastTransitionTime: "1970-01-01T00:00:00Z"
-            description: What the object is, as the operator last saw it.
+            description: Most recently observed state of the object.
             properties:
               conditions:
                 description: "`Ready`, `Reconciling` and `Stalled`."
                 items:
-                  description: One condition, in Kubernetes' own shape.
+                  description: A standard Kubernetes condition.
                   properties:
                     lastTransitionTime:
                       description: When `status` last changed.
                       format: date-time
                       type: string
                     message:
-                      description: Why, for people.
+                      description: Human-readable details.
                       type: string
                     observedGeneration:
-                      description: The `metadata.generation` that this condition speaks of.
+                      description: The `metadata.generation` that this condition reflects.
                       format: int64
                       type: integer
                     reason:
-                      description: Why, as one CamelCase word of a documented list.
+                      description: Machine-readable CamelCase reason, from a documented list.
                       type: string
                     status:
                       description: "`True`, `False` or `Unknown`."
@@ -158,30 +161,30 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: The `metadata.generation` that this status speaks of.
+                description: The `metadata.generation` that this status reflects.
                 format: int64
                 type: integer
               partitions:
-                description: Partitions that the topic has.
+                description: Current number of partitions.
                 format: int32
                 type: integer
               reassignment:
-                description: How far a change of the number of replicas is.
+                description: Progress of a replication factor change.
                 properties:
                   bytesLeft:
-                    description: Bytes that have still to be copied, at most.
+                    description: Upper bound on the bytes remaining to copy.
                     format: int64
                     type: integer
                   partitionsLeft:
-                    description: Partitions that do not have them yet.
+                    description: Number of partitions remaining.
                     format: int64
                     type: integer
                   partitionsMoving:
-                    description: Those of them that are being moved.
+                    description: Number of partitions currently moving.
                     format: int64
                     type: integer
                   replicas:
-                    description: Replicas that each partition is to have.
+                    description: Target replication factor.
                     format: int32
                     type: integer
                 required:
@@ -191,11 +194,11 @@ spec:
                 - replicas
                 type: object
               replicas:
-                description: Replicas that each partition has.
+                description: Current replication factor.
                 format: int32
                 type: integer
               topicId:
-                description: Kafka's id of the topic.
+                description: Kafka topic ID.
                 type: string
               topicName:
                 description: Name of the topic in Kafka.

@@ -22,11 +22,11 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: Whether every worker serves as the spec asks.
+    - description: Whether all workers are ready and match the spec.
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: Why, in a word.
+    - description: Reason of the Ready condition.
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Status
       type: string
@@ -34,7 +34,7 @@ spec:
       jsonPath: .spec.clusterRef.name
       name: Cluster
       type: string
-    - description: Workers that the spec asks for.
+    - description: Desired number of workers.
       jsonPath: .spec.replicas
       name: Workers
       type: integer
@@ -47,11 +47,11 @@ spec:
       name: REST
       priority: 1
       type: string
-    - description: Since the object was created.
+    - description: Time since the object was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    - description: Why, for people.
+    - description: Message of the Ready condition.
       jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       type: string
@@ -63,15 +63,17 @@ spec:
           and keeps their volumes.
         properties:
           spec:
-            description: What the worker group should be.
+            description: Desired state of the worker group.
             properties:
               access:
-                description: "Rights on a protected cluster, beside those that the operator finds in the Connectors: for connectors that are made over REST."
+                description: >-
+                  Permissions on a secured cluster in addition to those derived from Connectors.
+                  Use this for connectors created over REST.
                 properties:
                   groups:
                     description: >-
-                      Consumer groups that they may use and delete. That of a sink connector is
-                      `connect-` and its name.
+                      Consumer groups that the workers may use and delete. A sink connector's group
+                      is `connect-NAME`.
                     items:
                       maxLength: 249
                       minLength: 1
@@ -79,7 +81,7 @@ spec:
                     maxItems: 256
                     type: array
                   reads:
-                    description: Topics that they may read.
+                    description: Topics that the workers may read.
                     items:
                       maxLength: 249
                       pattern: ^([a-zA-Z0-9._-]+\*?|\*)$
@@ -87,7 +89,7 @@ spec:
                     maxItems: 256
                     type: array
                   writes:
-                    description: Topics that they may write and create.
+                    description: Topics that the workers may write and create.
                     items:
                       maxLength: 249
                       pattern: ^([a-zA-Z0-9._-]+\*?|\*)$
@@ -108,9 +110,9 @@ spec:
                 type: object
               config:
                 description: >-
-                  Worker configuration, by Kafka Connect's keys, such as `value.converter`.
-                  Addresses and `group.id` are the operator's and may not be set here. A change restarts
-                  the workers.
+                  Kafka Connect worker configuration, such as `value.converter`. Addresses and
+                  `group.id` are managed by the operator and cannot be set. Changes restart the
+                  workers.
                 maxProperties: 256
                 properties:
                   bootstrap.servers:
@@ -152,7 +154,7 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               image:
-                description: "Container image of the workers. Default: the image that the operator was installed with when the workers were created; an upgrade of the operator does not change it and so restarts nothing. An image that was written here and is taken away again gives way to the one that the operator is installed with by then."
+                description: "Container image of the workers. Default: the operator's default image at the time the workers were created, so upgrading the operator does not restart them. Removing this field switches to the operator's current default."
                 maxLength: 512
                 minLength: 1
                 type: string
@@ -161,19 +163,19 @@ spec:
                 properties:
                   affinity:
                     description: >-
-                      As in a pod. The operator's own `podAntiAffinity`, which prefers a node for
-                      each pod, stays unless this has one.
+                      Affinity, as in a pod spec. The default `podAntiAffinity`, which prefers one
+                      pod per node, applies unless overridden here.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   annotations:
                     additionalProperties:
                       type: string
-                    description: Annotations of the pods, beside the operator's own.
+                    description: Additional pod annotations.
                     type: object
                   imagePullSecrets:
-                    description: Secrets with which the image is pulled.
+                    description: Secrets for pulling the image.
                     items:
-                      description: A name in the same namespace.
+                      description: A reference to an object in the same namespace.
                       properties:
                         name:
                           description: Name of the object, in the same namespace.
@@ -188,7 +190,7 @@ spec:
                   labels:
                     additionalProperties:
                       type: string
-                    description: Labels of the pods, beside the operator's own.
+                    description: Additional pod labels.
                     type: object
                   nodeSelector:
                     additionalProperties:
@@ -201,14 +203,16 @@ spec:
                     minLength: 1
                     type: string
                   tolerations:
-                    description: As in a pod.
+                    description: Tolerations, as in a pod spec.
                     items:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     maxItems: 64
                     type: array
                   topologySpreadConstraints:
-                    description: As in a pod. They replace the operator's own, which prefer an even spread.
+                    description: >-
+                      Topology spread constraints, as in a pod spec. They replace the defaults, which
+                      prefer an even spread.
                     items:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -218,25 +222,25 @@ spec:
               replicas:
                 default: 1
                 description: >-
-                  Number of workers, which share the tasks. Going from one to several, or back,
-                  restarts the first. `vltava up` runs one.
+                  Number of workers. Scaling between one and several restarts the first worker.
+                  `vltava up` always runs one.
                 format: int32
                 maximum: 1000
                 minimum: 1
                 type: integer
               resources:
-                description: "CPU and memory of each worker. Default: 100m and 128Mi are requested, 1Gi is the limit."
+                description: "CPU and memory of each worker. Default: requests of 100m and 128Mi, and a 1Gi memory limit."
                 properties:
                   limits:
                     additionalProperties:
                       x-kubernetes-preserve-unknown-fields: true
-                    description: What the container may use at most.
+                    description: Resource limits.
                     maxProperties: 16
                     type: object
                   requests:
                     additionalProperties:
                       x-kubernetes-preserve-unknown-fields: true
-                    description: "What the scheduler sets aside, such as `cpu: 500m` and `memory: 1Gi`."
+                    description: "Resource requests, such as `cpu: 500m` and `memory: 1Gi`."
                     maxProperties: 16
                     type: object
                 type: object
@@ -244,15 +248,15 @@ spec:
                 default:
                   size: 10Gi
                 description: >-
-                  Volume of each worker, mounted at `/var/lib/vltava`. The file connectors'
-                  relative paths resolve in its folder `files`, so a task that moves to another worker
-                  finds other files. It is kept when the Connect is deleted.
+                  Volume of each worker, mounted at `/var/lib/vltava` and retained when the
+                  Connect is deleted. File connectors resolve relative paths in its `files` directory,
+                  so a task that moves to another worker sees different files.
                 properties:
                   size:
                     default: 10Gi
                     description: >-
-                      Size of the volume, as a Kubernetes quantity such as `10Gi`. It may grow where
-                      the storage class allows expansion; no volume shrinks.
+                      Volume size, as a Kubernetes quantity such as `10Gi`. It can be increased if
+                      the storage class allows expansion. Volumes cannot shrink.
                     maxLength: 32
                     minLength: 1
                     pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$
@@ -274,26 +278,26 @@ spec:
                 reason: NotReconciled
                 message: Waiting for the operator
                 lastTransitionTime: "1970-01-01T00:00:00Z"
-            description: What the object is, as the operator last saw it.
+            description: Most recently observed state of the object.
             properties:
               conditions:
                 description: "`Ready`, `Reconciling` and `Stalled`."
                 items:
-                  description: One condition, in Kubernetes' own shape.
+                  description: A standard Kubernetes condition.
                   properties:
                     lastTransitionTime:
                       description: When `status` last changed.
                       format: date-time
                       type: string
                     message:
-                      description: Why, for people.
+                      description: Human-readable details.
                       type: string
                     observedGeneration:
-                      description: The `metadata.generation` that this condition speaks of.
+                      description: The `metadata.generation` that this condition reflects.
                       format: int64
                       type: integer
                     reason:
-                      description: Why, as one CamelCase word of a documented list.
+                      description: Machine-readable CamelCase reason, from a documented list.
                       type: string
                     status:
                       description: "`True`, `False` or `Unknown`."
@@ -313,17 +317,17 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: The `metadata.generation` that this status speaks of.
+                description: The `metadata.generation` that this status reflects.
                 format: int64
                 type: integer
               readyReplicas:
                 default: 0
-                description: Workers that are ready.
+                description: Number of ready workers.
                 format: int32
                 type: integer
               replicas:
                 default: 0
-                description: Workers that exist.
+                description: Current number of workers.
                 format: int32
                 type: integer
               selector:
@@ -336,7 +340,9 @@ spec:
                 description: Version that the workers report.
                 type: string
               volumes:
-                description: Volumes of workers that are or were. Once there is one, the storage class stays.
+                description: >-
+                  Number of volumes of current and former workers. Once a volume exists, the
+                  storage class is immutable.
                 format: int32
                 type: integer
             type: object
@@ -344,7 +350,7 @@ spec:
         - spec
         type: object
         x-kubernetes-validations:
-        - message: "the name of a Connect has lower case letters, digits and '-' only, and begins with a letter: the names of its Services and pods grow from it"
+        - message: "the name of a Connect has lower case letters, digits and '-' only, and begins with a letter: the names of its Services and pods are derived from it"
           rule: self.metadata.name.find('^[a-z][a-z0-9-]*$') != ''
         - fieldPath: .spec.clusterRef
           message: "clusterRef cannot be changed once the workers exist: connectors and their offsets live in the cluster; create another Connect instead"
@@ -352,7 +358,7 @@ spec:
         - fieldPath: .spec.storage.storageClassName
           message: "storageClassName cannot be changed once there is a volume: it stays in its storage class"
           rule: "!has(oldSelf.status) || !has(oldSelf.status.volumes) || (has(self.spec.storage.storageClassName) ? has(oldSelf.spec.storage.storageClassName) && self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName : !has(oldSelf.spec.storage.storageClassName))"
-        - message: "the name of a Connect has at most 40 characters: the names of its pods and volumes grow from it"
+        - message: "the name of a Connect has at most 40 characters: the names of its pods and volumes are derived from it"
           rule: size(self.metadata.name) <= 40
     served: true
     storage: true

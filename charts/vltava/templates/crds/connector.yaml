@@ -22,15 +22,15 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: Whether the connector and its tasks run as the spec asks.
+    - description: Whether the connector and its tasks match the spec.
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: Why, in a word.
+    - description: Reason of the Ready condition.
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Status
       type: string
-    - description: Connect that runs it, unless it has workers of its own.
+    - description: Connect that runs it, unless it has dedicated workers.
       jsonPath: .spec.connectRef.name
       name: Connect
       type: string
@@ -38,7 +38,7 @@ spec:
       jsonPath: .status.state
       name: State
       type: string
-    - description: Running tasks of all.
+    - description: Running and total tasks.
       jsonPath: .status.tasksRunning
       name: Tasks
       type: string
@@ -47,11 +47,11 @@ spec:
       name: Class
       priority: 1
       type: string
-    - description: Since the object was created.
+    - description: Time since the object was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    - description: Why, for people.
+    - description: Message of the Ready condition.
       jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       type: string
@@ -59,21 +59,22 @@ spec:
     schema:
       openAPIV3Schema:
         description: >-
-          A connector that a Connect runs, or that has workers of its own. Deleting it
-          deletes the connector from the workers, or stops its own; a source's offsets stay.
+          A connector that runs on a Connect or on dedicated workers. Deleting it removes
+          the connector from the Connect, or stops its dedicated workers. A source's
+          offsets are retained.
         properties:
           spec:
-            description: What the connector should be.
+            description: Desired state of the connector.
             properties:
               access:
                 description: >-
-                  Rights on a protected cluster, beside those that the operator finds in
-                  `config`. All connectors of a Connect share their rights.
+                  Permissions on a secured cluster in addition to those derived from `config`.
+                  All connectors of a Connect share their permissions.
                 properties:
                   groups:
                     description: >-
-                      Consumer groups that they may use and delete. That of a sink connector is
-                      `connect-` and its name.
+                      Consumer groups that the workers may use and delete. A sink connector's group
+                      is `connect-NAME`.
                     items:
                       maxLength: 249
                       minLength: 1
@@ -81,7 +82,7 @@ spec:
                     maxItems: 256
                     type: array
                   reads:
-                    description: Topics that they may read.
+                    description: Topics that the workers may read.
                     items:
                       maxLength: 249
                       pattern: ^([a-zA-Z0-9._-]+\*?|\*)$
@@ -89,7 +90,7 @@ spec:
                     maxItems: 256
                     type: array
                   writes:
-                    description: Topics that they may write and create.
+                    description: Topics that the workers may write and create.
                     items:
                       maxLength: 249
                       pattern: ^([a-zA-Z0-9._-]+\*?|\*)$
@@ -99,13 +100,13 @@ spec:
                 type: object
               class:
                 description: >-
-                  Class of the connector, by Kafka's name
-                  (`org.apache.kafka.connect.file.FileStreamSourceConnector`) or the short one (`FileStreamSource`).
+                  Connector class, as a full name
+                  (`org.apache.kafka.connect.file.FileStreamSourceConnector`) or an alias (`FileStreamSource`).
                 maxLength: 256
                 minLength: 1
                 type: string
               config:
-                description: The connector's configuration, by its own keys, such as `topics` or `file`.
+                description: Connector-specific configuration, such as `topics` or `file`.
                 maxProperties: 256
                 properties:
                   connector.class:
@@ -129,7 +130,7 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               connectRef:
-                description: Connect that runs the connector. A Connector has either this or `workers`.
+                description: Connect that runs the connector. Set either this or `workers`.
                 properties:
                   name:
                     description: Name of the object, in the same namespace.
@@ -141,7 +142,9 @@ spec:
                 type: object
               state:
                 default: running
-                description: "`running` works; `paused` keeps tasks and stops work; `stopped` gives the tasks up."
+                description: >-
+                  Target state. `running` processes records, `paused` keeps the tasks idle, and
+                  `stopped` removes them.
                 enum:
                 - running
                 - paused
@@ -149,15 +152,15 @@ spec:
                 type: string
               tasksMax:
                 default: 1
-                description: Most tasks that the connector may use. `kubectl scale` sets it.
+                description: Maximum number of tasks. Can be set with `kubectl scale`.
                 format: int32
                 maximum: 1000
                 minimum: 1
                 type: integer
               workers:
                 description: >-
-                  Workers that run this connector and no other. The operator makes the Connect
-                  `NAME-workers` for them, which goes with the Connector; its topics and volumes stay.
+                  Dedicated workers for this connector. The operator creates the Connect
+                  `NAME-workers` and deletes it with the Connector. Its topics and volumes are retained.
                 properties:
                   clusterRef:
                     description: Cluster that the workers use.
@@ -171,9 +174,7 @@ spec:
                     - name
                     type: object
                   pod:
-                    description: >-
-                      Where the workers run. Other settings of pods take the right to edit the
-                      Connect.
+                    description: Pod placement. Other pod settings require permission to edit the Connect.
                     properties:
                       nodeSelector:
                         additionalProperties:
@@ -181,7 +182,9 @@ spec:
                         description: Labels that a node must have.
                         type: object
                       topologySpreadConstraints:
-                        description: As in a pod. They replace the operator's own, which prefer an even spread.
+                        description: >-
+                          Topology spread constraints, as in a pod spec. They replace the defaults, which
+                          prefer an even spread.
                         items:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
@@ -196,18 +199,18 @@ spec:
                     minimum: 1
                     type: integer
                   resources:
-                    description: "CPU and memory of each worker. Default: 100m and 128Mi are requested, 1Gi is the limit."
+                    description: "CPU and memory of each worker. Default: requests of 100m and 128Mi, and a 1Gi memory limit."
                     properties:
                       limits:
                         additionalProperties:
                           x-kubernetes-preserve-unknown-fields: true
-                        description: What the container may use at most.
+                        description: Resource limits.
                         maxProperties: 16
                         type: object
                       requests:
                         additionalProperties:
                           x-kubernetes-preserve-unknown-fields: true
-                        description: "What the scheduler sets aside, such as `cpu: 500m` and `memory: 1Gi`."
+                        description: "Resource requests, such as `cpu: 500m` and `memory: 1Gi`."
                         maxProperties: 16
                         type: object
                     type: object
@@ -215,14 +218,14 @@ spec:
                     default:
                       size: 10Gi
                     description: >-
-                      Volume of each worker, as that of a Connect. It is kept when the Connector is
+                      Volume of each worker, as in a Connect. It is retained when the Connector is
                       deleted.
                     properties:
                       size:
                         default: 10Gi
                         description: >-
-                          Size of the volume, as a Kubernetes quantity such as `10Gi`. It may grow where
-                          the storage class allows expansion; no volume shrinks.
+                          Volume size, as a Kubernetes quantity such as `10Gi`. It can be increased if
+                          the storage class allows expansion. Volumes cannot shrink.
                         maxLength: 32
                         minLength: 1
                         pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$
@@ -247,15 +250,13 @@ spec:
                 reason: NotReconciled
                 message: Waiting for the operator
                 lastTransitionTime: "1970-01-01T00:00:00Z"
-            description: What the object is, as the operator last saw it.
+            description: Most recently observed state of the object.
             properties:
               alterOffsets:
-                description: The last request by the annotation `vltava.dev/alter-offsets`.
+                description: The last request from the `vltava.dev/alter-offsets` annotation.
                 properties:
                   earlier:
-                    description: >-
-                      Ids of up to 16 requests before this one, the latest first. None of them is
-                      carried out again.
+                    description: IDs of up to 16 earlier requests, newest first. These are not executed again.
                     items:
                       type: string
                     type: array
@@ -263,10 +264,10 @@ spec:
                     description: The annotation's value, or a hash of a long one.
                     type: string
                   message:
-                    description: Why it failed, or has no answer.
+                    description: Reason for a failure or missing response.
                     type: string
                   result:
-                    description: "`Sent`: the workers have not answered. `Done` or `Failed`. `Skipped`: the object was created with the annotation, or the annotation has had this value before."
+                    description: "`Sent` (awaiting a response), `Done`, `Failed` or `Skipped`. A request is skipped if the object was created with the annotation or the value was used before."
                     enum:
                     - Sent
                     - Done
@@ -278,14 +279,14 @@ spec:
                 - result
                 type: object
               autoRestart:
-                description: Recent restarts because of the annotation `vltava.dev/auto-restart`.
+                description: Recent restarts triggered by the `vltava.dev/auto-restart` annotation.
                 properties:
                   count:
-                    description: Restarts in a row.
+                    description: Number of consecutive restarts.
                     format: int32
                     type: integer
                   last:
-                    description: Time of the last one, in RFC 3339.
+                    description: Time of the last restart, in RFC 3339 format.
                     type: string
                 required:
                 - count
@@ -294,21 +295,21 @@ spec:
               conditions:
                 description: "`Ready`, `Reconciling` and `Stalled`."
                 items:
-                  description: One condition, in Kubernetes' own shape.
+                  description: A standard Kubernetes condition.
                   properties:
                     lastTransitionTime:
                       description: When `status` last changed.
                       format: date-time
                       type: string
                     message:
-                      description: Why, for people.
+                      description: Human-readable details.
                       type: string
                     observedGeneration:
-                      description: The `metadata.generation` that this condition speaks of.
+                      description: The `metadata.generation` that this condition reflects.
                       format: int64
                       type: integer
                     reason:
-                      description: Why, as one CamelCase word of a documented list.
+                      description: Machine-readable CamelCase reason, from a documented list.
                       type: string
                     status:
                       description: "`True`, `False` or `Unknown`."
@@ -328,21 +329,19 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: The `metadata.generation` that this status speaks of.
+                description: The `metadata.generation` that this status reflects.
                 format: int64
                 type: integer
               offsets:
                 description: >-
-                  The committed offsets while the connector is paused or stopped, as JSON that
-                  the annotation `vltava.dev/alter-offsets` takes.
+                  Committed offsets of a paused or stopped connector, as JSON accepted by the
+                  `vltava.dev/alter-offsets` annotation.
                 type: string
               resetOffsets:
-                description: The last request by the annotation `vltava.dev/reset-offsets`.
+                description: The last request from the `vltava.dev/reset-offsets` annotation.
                 properties:
                   earlier:
-                    description: >-
-                      Ids of up to 16 requests before this one, the latest first. None of them is
-                      carried out again.
+                    description: IDs of up to 16 earlier requests, newest first. These are not executed again.
                     items:
                       type: string
                     type: array
@@ -350,10 +349,10 @@ spec:
                     description: The annotation's value, or a hash of a long one.
                     type: string
                   message:
-                    description: Why it failed, or has no answer.
+                    description: Reason for a failure or missing response.
                     type: string
                   result:
-                    description: "`Sent`: the workers have not answered. `Done` or `Failed`. `Skipped`: the object was created with the annotation, or the annotation has had this value before."
+                    description: "`Sent` (awaiting a response), `Done`, `Failed` or `Skipped`. A request is skipped if the object was created with the annotation or the value was used before."
                     enum:
                     - Sent
                     - Done
@@ -365,12 +364,10 @@ spec:
                 - result
                 type: object
               restart:
-                description: The last request by the annotation `vltava.dev/restart`.
+                description: The last request from the `vltava.dev/restart` annotation.
                 properties:
                   earlier:
-                    description: >-
-                      Ids of up to 16 requests before this one, the latest first. None of them is
-                      carried out again.
+                    description: IDs of up to 16 earlier requests, newest first. These are not executed again.
                     items:
                       type: string
                     type: array
@@ -378,10 +375,10 @@ spec:
                     description: The annotation's value, or a hash of a long one.
                     type: string
                   message:
-                    description: Why it failed, or has no answer.
+                    description: Reason for a failure or missing response.
                     type: string
                   result:
-                    description: "`Sent`: the workers have not answered. `Done` or `Failed`. `Skipped`: the object was created with the annotation, or the annotation has had this value before."
+                    description: "`Sent` (awaiting a response), `Done`, `Failed` or `Skipped`. A request is skipped if the object was created with the annotation or the value was used before."
                     enum:
                     - Sent
                     - Done
@@ -393,29 +390,29 @@ spec:
                 - result
                 type: object
               state:
-                description: State that the workers report, in Kafka Connect's words, such as `RUNNING`.
+                description: Kafka Connect state of the connector, such as `RUNNING`.
                 type: string
               taskCount:
-                description: Tasks that the connector has. It may use fewer than `tasksMax`.
+                description: Number of tasks, which may be less than `tasksMax`.
                 format: int32
                 type: integer
               tasks:
-                description: One entry a task.
+                description: Status of each task.
                 items:
-                  description: What one task is.
+                  description: Observed state of a task.
                   properties:
                     id:
-                      description: Number of the task, from 0.
+                      description: Task ID, starting at 0.
                       format: int32
                       type: integer
                     state:
-                      description: State that the workers report, in Kafka Connect's words.
+                      description: Kafka Connect state of the task.
                       type: string
                     trace:
-                      description: First line of the trace, if the task failed, without values of secret keys.
+                      description: First line of a failed task's trace, with secrets redacted.
                       type: string
                     worker:
-                      description: Worker that runs it, as `host:port`.
+                      description: Worker that runs the task, as `host:port`.
                       type: string
                   required:
                   - id
@@ -426,7 +423,7 @@ spec:
                 - id
                 x-kubernetes-list-type: map
               tasksRunning:
-                description: Running tasks of all, as `1/1`.
+                description: Running and total tasks, such as `1/1`.
                 type: string
             type: object
         required:
@@ -438,7 +435,7 @@ spec:
             own
           rule: has(self.spec.connectRef) != has(self.spec.workers)
         - fieldPath: .spec.workers
-          message: "workers cannot be added or taken away: offsets live with the workers; create another Connector instead"
+          message: "workers cannot be added or removed: offsets live with the workers; create another Connector instead"
           rule: has(self.spec.workers) == has(oldSelf.spec.workers)
         - fieldPath: .spec.connectRef
           message: "connectRef cannot be changed once the connector exists: offsets live with the Connect; create another Connector instead"
@@ -452,9 +449,9 @@ spec:
         - fieldPath: .spec.class
           message: "class cannot be changed once the connector exists: another class does not understand the offsets; create another Connector instead"
           rule: "!has(oldSelf.status) || !has(oldSelf.status.state) || (self.spec.class == oldSelf.spec.class)"
-        - message: "the name of a Connector with workers has lower case letters, digits and '-' only, and begins with a letter: the names of its Services and pods grow from it"
+        - message: "the name of a Connector with workers has lower case letters, digits and '-' only, and begins with a letter: the names of its Services and pods are derived from it"
           rule: "!has(self.spec.workers) || self.metadata.name.find('^[a-z][a-z0-9-]*$') != ''"
-        - message: "the name of a Connector with workers has at most 32 characters: the names of its pods and volumes grow from it"
+        - message: "the name of a Connector with workers has at most 32 characters: the names of its pods and volumes are derived from it"
           rule: "!has(self.spec.workers) || size(self.metadata.name) <= 32"
     served: true
     storage: true

@@ -28,7 +28,7 @@ spec:
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: Why, in a word.
+    - description: Reason of the Ready condition.
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Status
       type: string
@@ -40,7 +40,7 @@ spec:
       jsonPath: .spec.clusterRef.name
       name: Cluster
       type: string
-    - description: Whether the moves may be made.
+    - description: Whether the proposal is approved.
       jsonPath: .spec.approved
       name: Approved
       type: boolean
@@ -52,11 +52,11 @@ spec:
       jsonPath: .status.progress.partitionsLeft
       name: Left
       type: integer
-    - description: Since the object was created.
+    - description: Time since the object was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    - description: Why, for people.
+    - description: Message of the Ready condition.
       jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       type: string
@@ -64,25 +64,28 @@ spec:
     schema:
       openAPIV3Schema:
         description: >-
-          Moves of partitions that give the brokers of a Cluster equal shares. They are
-          proposed first, and made once a person approves. A Cluster that grows or shrinks
-          moves its partitions by itself and needs none.
+          Partition reassignments that balance the brokers of a Cluster. They are
+          proposed first, and executed once you approve them. Scaling a Cluster moves partitions
+          automatically and needs no Rebalance.
         properties:
           spec:
-            description: What should be done about brokers that hold unequal shares.
+            description: A request to balance partitions across brokers.
             properties:
               approved:
                 default: false
-                description: "Whether the moves are to be made. While it is false, `status.proposal` says what they would be. True makes them, once: what was completed is not taken up again. False again stops moves that are under way, and proposes anew."
+                description: >-
+                  Whether to execute the plan. While false, `status.proposal` shows the planned
+                  moves. Setting it to true executes them once, and a completed rebalance is not
+                  repeated. Setting it back to false stops ongoing moves and creates a new proposal.
                 type: boolean
               bandwidth:
-                description: "Bytes a second that the moves may take of each broker, one way, as a Kubernetes quantity such as `50Mi`. It may be changed while they are made. When they are completed or stopped, the limit that was there before is put back; a Rebalance that is deleted meanwhile leaves it. Default: `spec.rebalance.bandwidth` of the Cluster."
+                description: "Throttle in bytes per second, per broker and direction, as a Kubernetes quantity such as `50Mi`. It can be changed during the rebalance. The previous limit is restored when the rebalance completes or is stopped, but not if the Rebalance is deleted first. Default: the Cluster's `spec.rebalance.bandwidth`."
                 maxLength: 32
                 minLength: 1
                 pattern: ^[0-9]*[1-9][0-9]*(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
                 type: string
               clusterRef:
-                description: Cluster whose partitions are to be moved.
+                description: Cluster to rebalance.
                 properties:
                   name:
                     description: Name of the object, in the same namespace.
@@ -103,26 +106,26 @@ spec:
                 reason: NotReconciled
                 message: Waiting for the operator
                 lastTransitionTime: "1970-01-01T00:00:00Z"
-            description: What the object is, as the operator last saw it.
+            description: Most recently observed state of the object.
             properties:
               conditions:
                 description: "`Ready`, `Reconciling` and `Stalled`."
                 items:
-                  description: One condition, in Kubernetes' own shape.
+                  description: A standard Kubernetes condition.
                   properties:
                     lastTransitionTime:
                       description: When `status` last changed.
                       format: date-time
                       type: string
                     message:
-                      description: Why, for people.
+                      description: Human-readable details.
                       type: string
                     observedGeneration:
-                      description: The `metadata.generation` that this condition speaks of.
+                      description: The `metadata.generation` that this condition reflects.
                       format: int64
                       type: integer
                     reason:
-                      description: Why, as one CamelCase word of a documented list.
+                      description: Machine-readable CamelCase reason, from a documented list.
                       type: string
                     status:
                       description: "`True`, `False` or `Unknown`."
@@ -142,39 +145,41 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               limitBefore:
-                description: "The limit that was there before this one set its own, written down before it did: it is put back at the end."
+                description: >-
+                  The throttle recorded before this rebalance set its own. It is restored at the
+                  end.
                 properties:
                   bytesPerSecond:
                     description: >-
-                      Bytes a second, of the cluster-wide default of
-                      `reassignment.replication.throttled.rate`; missing if it was not set.
+                      Previous cluster-wide default of `reassignment.replication.throttled.rate`, in
+                      bytes per second. Absent if it was unset.
                     format: int64
                     type: integer
                 type: object
               observedGeneration:
-                description: The `metadata.generation` that this status speaks of.
+                description: The `metadata.generation` that this status reflects.
                 format: int64
                 type: integer
               phase:
-                description: Where a rebalance is.
+                description: Phase of a rebalance.
                 enum:
                 - Proposed
                 - Executing
                 - Completed
                 type: string
               progress:
-                description: How far the moves are.
+                description: Progress of the moves.
                 properties:
                   bytesLeft:
-                    description: Bytes that have still to be copied, at most.
+                    description: Upper bound on the bytes remaining to copy.
                     format: int64
                     type: integer
                   partitionsLeft:
-                    description: Partitions that are still to be moved.
+                    description: Number of partitions remaining.
                     format: int64
                     type: integer
                   partitionsMoving:
-                    description: Those of them that are being moved.
+                    description: Number of partitions currently moving.
                     format: int64
                     type: integer
                 required:
@@ -184,45 +189,45 @@ spec:
                 type: object
               proposal:
                 description: >-
-                  The moves, as they were planned last before the approval. They are planned anew
-                  as they are made, because partitions grow and move meanwhile.
+                  The last plan before approval. Moves are replanned during execution, because
+                  partitions keep growing and moving.
                 properties:
                   bytes:
                     description: Bytes that would be copied.
                     format: int64
                     type: integer
                   moves:
-                    description: Partitions that would be moved.
+                    description: Number of partitions to move.
                     format: int64
                     type: integer
                   notes:
-                    description: What was not known or not possible when it was planned.
+                    description: Missing information and limitations that affected the plan.
                     items:
                       type: string
                     type: array
                   partitions:
-                    description: The first of them.
+                    description: The first planned moves.
                     items:
                       description: A partition that would be moved.
                       properties:
                         from:
-                          description: Brokers that hold it, the preferred leader first.
+                          description: Current replicas, preferred leader first.
                           items:
                             format: int32
                             type: integer
                           type: array
                         partition:
-                          description: The partition.
+                          description: Partition number.
                           format: int32
                           type: integer
                         to:
-                          description: Brokers that would hold it.
+                          description: Target replicas.
                           items:
                             format: int32
                             type: integer
                           type: array
                         topic:
-                          description: The topic.
+                          description: Topic name.
                           type: string
                       required:
                       - from

@@ -22,54 +22,55 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: Whether the user is as the spec asks.
+    - description: Whether the user matches the spec.
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: Why, in a word.
+    - description: Reason of the Ready condition.
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Status
       type: string
-    - description: Cluster that knows the user.
+    - description: Cluster that the user belongs to.
       jsonPath: .spec.clusterRef.name
       name: Cluster
       type: string
-    - description: How the user proves who it is.
+    - description: Authentication type.
       jsonPath: .spec.authentication.type
       name: Authentication
       type: string
-    - description: Since the object was created.
+    - description: Time since the object was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    - description: Why, for people.
+    - description: Message of the Ready condition.
       jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: "A user of a Cluster: how it proves who it is, what it may do, and how much. A Secret of the same name has all that a client needs. Deleting it revokes its password, rights and quotas."
+        description: >-
+          A user of a Cluster, with its authentication, ACLs and quotas. A Secret of the
+          same name holds everything that a client needs. Deleting the User revokes its
+          password, ACLs and quotas.
         properties:
           spec:
-            description: What the user should be.
+            description: Desired state of the user.
             properties:
               acls:
-                description: >-
-                  Further rights, as Kafka's ACLs. Those that the spec does not give are taken
-                  away.
+                description: Additional Kafka ACLs. The user's ACLs that are not in the spec are removed.
                 items:
-                  description: One rule of access.
+                  description: An ACL rule.
                   properties:
                     host:
-                      description: "Host that the rule is about. Default: every host."
+                      description: "Client host that the rule applies to. Default: all hosts."
                       maxLength: 253
                       minLength: 1
                       type: string
                     operations:
-                      description: What the rule is about doing, in Kafka's words.
+                      description: Kafka operations that the rule applies to.
                       items:
-                        description: Kafka's operations.
+                        description: Kafka ACL operation.
                         enum:
                         - All
                         - Read
@@ -94,10 +95,10 @@ spec:
                       - deny
                       type: string
                     resource:
-                      description: What the rule is about.
+                      description: Resource that the rule applies to.
                       properties:
                         name:
-                          description: Name or prefix; `*` means every one. Not used for `cluster`.
+                          description: Resource name or prefix. `*` matches all names. Not used for `cluster`.
                           maxLength: 249
                           minLength: 1
                           type: string
@@ -126,10 +127,10 @@ spec:
                 maxItems: 4096
                 type: array
               authentication:
-                description: How the user proves who it is.
+                description: Authentication settings.
                 properties:
                   passwordSecret:
-                    description: "Name of another Secret, whose key `password` has the password. Default: the operator makes one up."
+                    description: "Name of an existing Secret whose `password` key holds the password. Default: the operator generates a password."
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
@@ -145,7 +146,7 @@ spec:
                 - type
                 type: object
               clusterRef:
-                description: Cluster that knows the user.
+                description: Cluster that the user belongs to.
                 properties:
                   name:
                     description: Name of the Cluster.
@@ -153,7 +154,7 @@ spec:
                     minLength: 1
                     type: string
                   namespace:
-                    description: "Its namespace. Default: the User's. A Cluster in another one must have the User's in `security.userNamespaces`."
+                    description: "Namespace of the Cluster. Default: the User's namespace. A Cluster in another namespace must list the User's in `security.userNamespaces`."
                     maxLength: 63
                     minLength: 1
                     pattern: ^[a-z0-9-]+$
@@ -163,44 +164,42 @@ spec:
                 type: object
               group:
                 description: >-
-                  Consumer group that the user may join and commit offsets for, named as in
-                  `reads`.
+                  Consumer group that the user may join and commit offsets for. A trailing `*`
+                  matches by prefix.
                 maxLength: 249
                 minLength: 1
                 type: string
               listener:
-                description: "Listener whose address the Secret has. Default: `scram` or `mtls`, for clients inside Kubernetes."
+                description: "Listener whose address is written to the Secret. Default: `scram` or `mtls`, for clients inside Kubernetes."
                 maxLength: 63
                 minLength: 1
                 type: string
               quotas:
-                description: "How much the user may use. Default: no limit."
+                description: "Quotas of the user. Default: unlimited."
                 properties:
                   consumerByteRate:
-                    description: Bytes a second that the user may fetch.
+                    description: Fetch quota in bytes per second.
                     format: int64
                     minimum: 1
                     type: integer
                   controllerMutationRate:
-                    description: Partitions a second that the user may create or delete.
+                    description: Partitions that the user may create or delete per second.
                     format: int64
                     minimum: 1
                     type: integer
                   producerByteRate:
-                    description: Bytes a second that the user may produce.
+                    description: Produce quota in bytes per second.
                     format: int64
                     minimum: 1
                     type: integer
                   requestPercentage:
-                    description: Per cent of the broker's threads that the user's requests may take.
+                    description: Percentage of broker thread time that the user's requests may use.
                     format: int64
                     minimum: 1
                     type: integer
                 type: object
               reads:
-                description: >-
-                  Topics that the user may read. A `*` at the end stands for all names that begin
-                  so.
+                description: Topics that the user may read. A trailing `*` matches by prefix.
                 items:
                   maxLength: 249
                   pattern: ^([a-zA-Z0-9._-]+\*?|\*)$
@@ -208,28 +207,32 @@ spec:
                 maxItems: 256
                 type: array
               rotation:
-                description: When the user gets a new password, and how long the old one works then.
+                description: Credential rotation schedule and overlap period.
                 properties:
                   maxAgeDays:
-                    description: "Age at which a password or certificate that the operator has made is replaced. Default: a password stays."
+                    description: >-
+                      Age in days at which a generated password or certificate is rotated. By
+                      default, passwords are not rotated.
                     format: int32
                     maximum: 3650
                     minimum: 1
                     type: integer
                   overlapSeconds:
-                    description: "How long the previous password works after the Secret has the new one. Default: a day."
+                    description: "Time in seconds that the previous password stays valid after the Secret is updated. Default: one day."
                     format: int32
                     maximum: 31536000
                     minimum: 0
                     type: integer
                 type: object
               transactionalId:
-                description: The `transactional.id` that the user's producers may have, named as in `reads`.
+                description: >-
+                  The `transactional.id` that the user's producers may use. A trailing `*`
+                  matches by prefix.
                 maxLength: 249
                 minLength: 1
                 type: string
               writes:
-                description: Topics that the user may write, named as in `reads`.
+                description: Topics that the user may write. A trailing `*` matches by prefix.
                 items:
                   maxLength: 249
                   pattern: ^([a-zA-Z0-9._-]+\*?|\*)$
@@ -248,10 +251,10 @@ spec:
                 reason: NotReconciled
                 message: Waiting for the operator
                 lastTransitionTime: "1970-01-01T00:00:00Z"
-            description: What the object is, as the operator last saw it.
+            description: Most recently observed state of the object.
             properties:
               binding:
-                description: The Secret that has all that a client needs.
+                description: Secret with the client's connection settings and credentials.
                 properties:
                   name:
                     description: Name of the object, in the same namespace.
@@ -264,21 +267,21 @@ spec:
               conditions:
                 description: "`Ready`, `Reconciling` and `Stalled`."
                 items:
-                  description: One condition, in Kubernetes' own shape.
+                  description: A standard Kubernetes condition.
                   properties:
                     lastTransitionTime:
                       description: When `status` last changed.
                       format: date-time
                       type: string
                     message:
-                      description: Why, for people.
+                      description: Human-readable details.
                       type: string
                     observedGeneration:
-                      description: The `metadata.generation` that this condition speaks of.
+                      description: The `metadata.generation` that this condition reflects.
                       format: int64
                       type: integer
                     reason:
-                      description: Why, as one CamelCase word of a documented list.
+                      description: Machine-readable CamelCase reason, from a documented list.
                       type: string
                     status:
                       description: "`True`, `False` or `Unknown`."
@@ -298,17 +301,17 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               issuedAt:
-                description: When the Secret got its password or certificate.
+                description: Time when the current password or certificate was issued.
                 type: string
               observedGeneration:
-                description: The `metadata.generation` that this status speaks of.
+                description: The `metadata.generation` that this status reflects.
                 format: int64
                 type: integer
               previousValidUntil:
-                description: Until when the previous password works too.
+                description: Expiry time of the previous password.
                 type: string
               principal:
-                description: The user as ACLs and the audit log name it.
+                description: Principal name, as used in ACLs and the audit log.
                 type: string
             type: object
         required:

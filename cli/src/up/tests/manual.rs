@@ -58,7 +58,7 @@ fn yaml_samples_load() {
         let manifest = match sample.split(':').next().unwrap() {
             "apiVersion" => sample.to_owned(),
             "spec" => head("Cluster") + sample,
-            "acls" => in_spec("User"),
+            "acls" => in_spec("User") + "authentication: {type: scram-sha-512}",
             "access" => in_spec("Connect"),
             _ => in_spec("StreamsApp"),
         };

@@ -43,7 +43,7 @@ pub(crate) fn define(own: impl IntoIterator<Item = ConfigKey>) -> ConfigDef {
             ATTEMPTS,
             3,
             (1, MAX_NUMBER),
-            "How often a source task tries to connect at its start, before the worker starts it anew. Differs: a sink, and a source that has connected, try without end.",
+            "How often a source task tries to connect at its start, before the worker restarts it. Differs: a sink, and a source that has connected, try without end.",
         ),
         number(BACKOFF, 10_000, (0, MAX_NUMBER), "The wait between attempts to connect."),
         optional(

@@ -62,7 +62,7 @@ pub(super) fn def() -> ConfigDef {
             RETRIES,
             10,
             (0, MAX_NUMBER),
-            "How often a failed write is tried again before the task fails. Differs: a refused row is reported at once.",
+            "How often a failed write is tried again before the task fails. Differs: a rejected row is reported immediately.",
         ),
         number(RETRY_BACKOFF, 3000, (0, MAX_NUMBER), "The wait before that."),
         flag(

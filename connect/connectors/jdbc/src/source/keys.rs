@@ -117,7 +117,7 @@ pub(super) fn def() -> ConfigDef {
         flag(
             NON_NULL,
             true,
-            "Whether to refuse a table whose incrementing or timestamp columns may be null. Such rows are never read.",
+            "Whether to reject a table whose incrementing or timestamp columns may be null. Such rows are never read.",
         ),
         flag(
             WAIT,
