@@ -10,7 +10,7 @@
 //! | [`to_controller`] | this broker's requests to the active controller |
 //! | [`forward`] | forwards admin requests to the active controller |
 //! | [`features`] | raises the cluster's features after an upgrade |
-//! | [`lifecycle`] | registers, sends heartbeats, gives leaderships away before a stop; a registered broker's wait for the metadata that says so |
+//! | [`lifecycle`] | registration, heartbeats and controlled shutdown |
 //! | [`duties`] | the active controller's periodic tasks |
 //! | [`isr`] | sends ISR proposals to the controller |
 //! | [`founding`] | whether to bootstrap or join a cluster |

@@ -1,5 +1,4 @@
-//! The types of release 0.1, for programs that are written against them. They do not grow, and
-//! refuse what came later: that is in [`crate::connect::resource`], where the fields are explained.
+//! The types of release 0.1, which reject later fields. See [`crate::connect::resource`].
 
 use std::collections::BTreeMap;
 

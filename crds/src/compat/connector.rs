@@ -1,6 +1,4 @@
-//! The types of release 0.1, for programs that are written against them. They do not grow, and
-//! refuse what came later: that is in [`crate::connector::resource`], where the fields are
-//! explained.
+//! The types of release 0.1, which reject later fields. See [`crate::connector::resource`].
 
 use std::collections::BTreeMap;
 

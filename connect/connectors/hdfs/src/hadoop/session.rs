@@ -1,4 +1,4 @@
-//! [`Session`]: a client with a thread of its own.
+//! [`Session`]: a client with a dedicated thread.
 //!
 //! The library blocks on KDC requests, and its tasks hold connections until its runtime stops.
 
