@@ -9,7 +9,8 @@ use crate::verdict::Verdict;
 
 /// Maximum number of moves listed in the status.
 const MAX_LISTED: usize = 20;
-const ALL_MADE: &str = "all moves are complete";
+// Stored in the status and matched after an upgrade, so the text must not change.
+const ALL_MADE: &str = "all moves are made";
 
 /// The planner's input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
