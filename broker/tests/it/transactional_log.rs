@@ -123,7 +123,11 @@ async fn reports_aborted_transactions_after_restart() {
     let mut conn = Conn::to(broker.addr()).await;
     let data = fetch(&mut conn, 0).await;
     assert_eq!((data.high_watermark, data.last_stable_offset), (7, 6));
-    assert_eq!(data.aborted_transactions.unwrap(), [aborted(7, 0), aborted(9, 4)]);
+    // The records are dated 1970, so the first marker rolls a segment, where this fetch ends.
+    assert_eq!(decode(&data.records).len(), 1);
+    assert_eq!(data.aborted_transactions.unwrap(), [aborted(7, 0)]);
+    let rest = fetch(&mut conn, 1).await;
+    assert_eq!(rest.aborted_transactions.unwrap(), [aborted(7, 0), aborted(9, 4)]);
     assert_eq!(produce(&mut conn, transactional(7, 0, 2, &["y"])).await.0, ErrorCode::NONE);
 }
 
