@@ -2,11 +2,10 @@
 //! version.
 
 pub(crate) mod apicurio;
-pub(crate) mod debezium;
+pub(crate) mod connectors;
 pub(crate) mod flink;
 pub(crate) mod kafka;
 pub(crate) mod python;
-pub(crate) mod sources;
 
 use crate::packages::Need;
 

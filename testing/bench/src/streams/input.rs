@@ -6,9 +6,9 @@ use fastrand::Rng;
 use super::nexmark;
 
 const SEED: u64 = 2017;
-pub(super) const WORDS_A_LINE: usize = 10;
-pub(super) const VOCABULARY: u32 = 50_000;
-pub(super) const USERS: u64 = 10_000;
+const WORDS_PER_LINE: usize = 10;
+const VOCABULARY: u32 = 50_000;
+const USERS: u64 = 10_000;
 /// Records in a millisecond of event time.
 const PER_MS: u64 = 10;
 /// Number of orders between an order and its payment.
@@ -78,7 +78,7 @@ pub(super) fn one_of(rng: &mut Rng, texts: &[&'static str]) -> &'static str {
 /// A word is about as frequent as the inverse of its rank (Zipf's law).
 fn line(rng: &mut Rng, _: u64) -> Simple {
     let word = |_| format!("Word{}", f64::from(VOCABULARY).powf(rng.f64()) as u32);
-    ("lines", None, (0..WORDS_A_LINE).map(word).collect::<Vec<_>>().join(" "))
+    ("lines", None, (0..WORDS_PER_LINE).map(word).collect::<Vec<_>>().join(" "))
 }
 
 /// One record in ten is a new user until all exist. Clicks refer to users from an earlier
@@ -91,12 +91,15 @@ fn user_or_click(rng: &mut Rng, number: u64) -> Simple {
         let user = format!(r#"{{"name":"{name}","region":"region-{region}","plan":"{plan}"}}"#);
         return ("users", Some(format!("user-{earlier}")), user);
     }
-    let (page, duration, agent) = (rng.u32(..1_000), rng.u32(..5_000), letters(rng, 30));
     let status = if rng.u32(..20) == 0 { 404 } else { 200 };
-    let click = format!(
+    ("clicks", Some(format!("user-{}", rng.u64(..earlier))), click(rng, status))
+}
+
+pub(super) fn click(rng: &mut Rng, status: u32) -> String {
+    let (page, duration, agent) = (rng.u32(..1_000), rng.u32(..5_000), letters(rng, 30));
+    format!(
         r#"{{"page":"/articles/{page}","status":{status},"durationMs":{duration},"agent":"{agent}"}}"#
-    );
-    ("clicks", Some(format!("user-{}", rng.u64(..earlier))), click)
+    )
 }
 
 fn order_or_payment(rng: &mut Rng, number: u64) -> Simple {
@@ -121,7 +124,7 @@ mod tests {
             let events = || row.input.events(0).take(500).collect::<Vec<_>>();
             let first = events();
             assert_eq!(first, events());
-            assert!(first.is_sorted_by_key(|event| event.timestamp_ms), "{}", row.name);
+            assert!(first.is_sorted_by_key(|event| event.timestamp_ms), "{}", row.app);
             assert!(first.iter().all(|event| row.input.topics().contains(&event.topic)));
             assert!(row.reads.iter().all(|read| first.iter().any(|event| event.topic == *read)));
         }

@@ -2,29 +2,11 @@
 
 use std::path::PathBuf;
 
-use clap::ValueEnum;
+/// Matches the producer of a Vltava worker. The other settings shorten startup and shutdown.
+const KAFKA_SETTINGS: &str = "compression.type=lz4\nbatch.size=131072\n\
+    retry.backoff.ms=10\nfetch.max.wait.ms=100\n";
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
-pub(super) enum System {
-    /// Kafka Streams.
-    Kafka,
-    /// Our worker, with the app in Rust.
-    Rust,
-    /// Our worker, with the app in YAML.
-    Declared,
-}
-
-impl System {
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            Self::Kafka => "Kafka Streams",
-            Self::Rust => "Vltava",
-            Self::Declared => "Vltava, declared",
-        }
-    }
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Guarantee {
     AtLeastOnce,
     ExactlyOnce,
@@ -38,12 +20,10 @@ impl Guarantee {
         }
     }
 
-    /// Uses both systems' default with transactions. The non-transactional default of 30 s would
-    /// outlast a run.
-    pub(super) fn commit_interval_ms(self) -> u64 {
+    pub(super) fn other(self) -> Self {
         match self {
-            Self::AtLeastOnce => 1_000,
-            Self::ExactlyOnce => 100,
+            Self::AtLeastOnce => Self::ExactlyOnce,
+            Self::ExactlyOnce => Self::AtLeastOnce,
         }
     }
 
@@ -55,18 +35,19 @@ impl Guarantee {
     }
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub(super) struct Job {
     pub(super) app: &'static str,
     pub(super) guarantee: Guarantee,
-    /// The application id.
+    pub(super) commit_interval_ms: u64,
+    /// The application id, which is also the prefix of the job's topics.
     pub(super) id: String,
     /// Prefix of the input topic names.
     pub(super) input: String,
     pub(super) output: String,
     pub(super) bootstrap: String,
     /// Directory for state and logs.
-    pub(super) folder: PathBuf,
+    pub(super) directory: PathBuf,
     /// Additional Kafka Streams properties.
     pub(super) kafka_settings: &'static str,
 }
@@ -83,7 +64,7 @@ pub(super) fn template(app: &str) -> Option<&'static str> {
 
 impl Job {
     pub(super) fn state_dir(&self) -> PathBuf {
-        self.folder.join("state")
+        self.directory.join("state")
     }
 
     /// For `drivers/streams/Worker.java`.
@@ -92,21 +73,26 @@ impl Job {
         format!(
             "bench.app={app}\nbench.input={input}\nbench.output={output}\napplication.id={id}\n\
              bootstrap.servers={bootstrap}\nstate.dir={}\nprocessing.guarantee={}\n\
-             commit.interval.ms={}\n{kafka_settings}",
+             commit.interval.ms={}\n{KAFKA_SETTINGS}{kafka_settings}",
             self.state_dir().display(),
             self.guarantee.setting(),
-            self.guarantee.commit_interval_ms(),
+            self.commit_interval_ms,
         )
     }
 
     /// Returns the arguments specific to `bin/streams-worker`.
     pub(super) fn arguments(&self) -> Vec<String> {
-        let Self { app, id, input, output, guarantee, .. } = self;
-        crate::driver::words(&format!(
-            "--app {app} --application-id {id} --input {input} --output {output} --commit-interval-ms {} {}",
-            guarantee.commit_interval_ms(),
-            if *guarantee == Guarantee::ExactlyOnce { "--exactly-once" } else { "" },
-        ))
+        let mut arguments = vec![
+            format!("--app={}", self.app),
+            format!("--application-id={}", self.id),
+            format!("--input={}", self.input),
+            format!("--output={}", self.output),
+            format!("--commit-interval-ms={}", self.commit_interval_ms),
+        ];
+        if self.guarantee == Guarantee::ExactlyOnce {
+            arguments.push("--exactly-once".to_owned());
+        }
+        arguments
     }
 
     /// For `vltava streams`.
@@ -116,7 +102,7 @@ impl Job {
             .replace("$INPUT", &self.input)
             .replace("$OUTPUT", &self.output)
             .replace("$GUARANTEE", self.guarantee.setting())
-            .replace("$COMMIT_MS", &self.guarantee.commit_interval_ms().to_string());
+            .replace("$COMMIT_MS", &self.commit_interval_ms.to_string());
         Some(yaml)
     }
 }

@@ -4,18 +4,21 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
-use client::{Consumer, Producer, ProducerRecord};
+use client::{Compression, Consumer, Producer, ProducerRecord};
 use protocol::Str;
 
-use super::job::{Guarantee, Job, System};
-use super::report::Report;
-use super::rows::Q1;
-use super::stage::Stage;
-use super::throughput;
-use super::topics::{POLL, Topics};
+use super::fixture::Fixture;
+use super::input::Input;
+use super::job::{Guarantee, Job};
+use super::worker::{System, Worker};
+use crate::harness::{Contender, Round};
+use crate::topics::{POLL, Topics};
 
-pub(super) const WARM_UP: Duration = Duration::from_secs(2);
-pub(super) const COUNTED: Duration = Duration::from_secs(5);
+/// Records per second.
+pub(super) const RATE: u64 = 50_000;
+/// The initial part of a round, whose latencies are ignored.
+const WARM_UP: Duration = Duration::from_millis(500);
+const COUNTED: Duration = Duration::from_secs(2);
 /// Timeout for the last bid's result.
 const TIMEOUT: Duration = Duration::from_secs(30);
 const TICK: Duration = Duration::from_millis(1);
@@ -24,58 +27,32 @@ const BIDS: usize = 10_000;
 /// Matches our worker's producer. Kafka Streams defaults to 100 ms.
 const KAFKA_SETTINGS: &str = "linger.ms=5\n";
 
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Latency {
-    /// Achieved producer rate, in records per second.
-    pub(super) rate: f64,
-    pub(super) p50_ms: f64,
-    pub(super) p99_ms: f64,
+pub(super) fn contenders(fixture: &Fixture) -> Vec<Contender<'_>> {
+    System::contenders(&[System::Rust, System::Kafka], move |system| {
+        let mut job = fixture.job("q1", Guarantee::AtLeastOnce, "")?;
+        (job.input, job.kafka_settings) = (job.id.clone(), KAFKA_SETTINGS);
+        fixture.topics.create(&format!("{}-bids", job.input), &[])?;
+        let round = fixture.run(system, &job, |worker| measure(&fixture.topics, worker, &job))?;
+        fixture.topics.delete(&job.id)?;
+        Ok(round)
+    })
 }
 
-/// Measures each system at half its maximum rate, and ours also at half of Kafka's.
-pub(super) fn measure(stage: &mut Stage<'_>, report: &mut Report) -> Result<()> {
-    let systems = stage.options.among(&[System::Kafka, System::Rust]);
-    let of_q1 = |system| (Q1.name, Guarantee::AtLeastOnce, system);
-    if systems.iter().any(|system| !report.throughput.contains_key(&of_q1(*system))) {
-        throughput::measure(stage, &Q1, Guarantee::AtLeastOnce, report)?;
-    }
-    for (number, &rate_of) in systems.iter().enumerate() {
-        let cost = report.throughput.get(&of_q1(rate_of)).and_then(|costs| costs.last());
-        let rate = cost.context("q1 has no rate")?.per_cpu_second() / 2.0;
-        for &system in &systems[number..] {
-            let mut job = stage.job(Q1.app, Guarantee::AtLeastOnce, "")?;
-            (job.input, job.kafka_settings) = (job.id.clone(), KAFKA_SETTINGS);
-            stage.topics.create(&format!("{}-bids", job.input), &[])?;
-            let latency = stage.run(system, &job, |topics, worker, started| {
-                worker.begun(started)?;
-                under_load(topics, &job, rate)
-            })?;
-            stage.topics.delete_all_of(&job.id)?;
-            eprintln!("  latency, {}: {latency:.1?}", system.name());
-            report.latency.entry((rate_of, system)).or_default().push(latency);
-        }
-    }
-    Ok(())
-}
-
-fn under_load(topics: &Topics, job: &Job, rate: f64) -> Result<Latency> {
-    let bids = Q1.input.events(0).filter(|event| event.topic == "bids");
-    let bids: Vec<Bytes> = bids.map(|event| event.value).take(BIDS).collect();
-    let (producer, consumer) = (topics.producer(0), topics.consumer(&job.output));
-    let (topic, began) = (Str::from(format!("{}-bids", job.input)), Instant::now());
-    let records = (rate * (WARM_UP + COUNTED).as_secs_f64()).ceil() as usize;
-    let (took, mut micros) = topics.wait("pass bids through the worker", async {
-        let bids = bids
-            .iter()
-            .cycle()
-            .take(records)
-            .map(|bid| ProducerRecord::new(topic.clone(), bid.clone()));
-        tokio::try_join!(send(&producer, bids, rate, began), receive(&consumer, records, began))
+fn measure(topics: &Topics, worker: &Worker, job: &Job) -> Result<Round> {
+    let bids = Input::Nexmark.events(0).filter(|event| event.topic == "bids");
+    let topic = Str::from(format!("{}-bids", job.input));
+    let bids: Vec<_> = bids.map(|event| event.value).take(BIDS).collect();
+    let records = (RATE as f64 * (WARM_UP + COUNTED).as_secs_f64()) as usize;
+    let bids = bids.iter().cycle().map(|bid| ProducerRecord::new(topic.clone(), bid.clone()));
+    let (producer, consumer) = (topics.producer(0, Compression::None), topics.consumer(&job.output));
+    let (meter, began) = (worker.meter_after_startup()?, Instant::now());
+    let ((), mut micros) = topics.wait("pass bids through the worker", async {
+        tokio::try_join!(send(&producer, bids.take(records), began), receive(&consumer, records, began))
     })?;
+    let round = meter.finish(records as u64)?;
     micros.sort_unstable();
-    let at = |percent: usize| micros.get(micros.len() * percent / 100).context("no results");
-    let (p50_ms, p99_ms) = (*at(50)? as f64 / 1e3, *at(99)? as f64 / 1e3);
-    Ok(Latency { rate: records as f64 / took.as_secs_f64(), p50_ms, p99_ms })
+    let p99 = micros.get(micros.len() * 99 / 100).context("no results")?;
+    Ok(Round { p99_ms: Some(*p99 as f64 / 1e3), ..round })
 }
 
 /// Keys each record by its scheduled time in microseconds, rounded up to a tick, so producer lag
@@ -83,20 +60,18 @@ fn under_load(topics: &Topics, job: &Job, rate: f64) -> Result<Latency> {
 async fn send(
     producer: &Producer,
     records: impl Iterator<Item = ProducerRecord>,
-    rate: f64,
     began: Instant,
-) -> Result<Duration> {
+) -> Result<()> {
     let (mut due, mut key) = (Duration::ZERO, Bytes::from_static(&[0; 8]));
     for (number, record) in records.enumerate() {
-        while due.as_secs_f64() * rate < number as f64 {
+        while due.as_secs_f64() * (RATE as f64) < number as f64 {
             due += TICK;
             key = Bytes::copy_from_slice(&(due.as_micros() as u64).to_be_bytes());
             tokio::time::sleep_until((began + due).into()).await;
         }
         drop(producer.send(record.with_key(key.clone())).await?);
     }
-    producer.close().await?;
-    Ok(began.elapsed())
+    Ok(producer.close().await?)
 }
 
 /// Returns the latencies after warm-up, in microseconds.
@@ -105,7 +80,7 @@ async fn receive(consumer: &Consumer, records: usize, began: Instant) -> Result<
     while received < records {
         let polled = consumer.poll(POLL).await?;
         let now = began.elapsed();
-        ensure!(now < WARM_UP + COUNTED + TIMEOUT, "{received} of {records} results have come");
+        ensure!(now < WARM_UP + COUNTED + TIMEOUT, "received {received} of {records} results");
         received += polled.len();
         for record in polled {
             let due = u64::from_be_bytes(record.key.as_deref().unwrap_or_default().try_into()?);
@@ -114,6 +89,7 @@ async fn receive(consumer: &Consumer, records: usize, began: Instant) -> Result<
             }
         }
     }
+    ensure!(received == records, "received {received} results for {records} bids");
     consumer.close().await;
     Ok(micros)
 }

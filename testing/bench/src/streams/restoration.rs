@@ -1,30 +1,25 @@
-//! Cost of restoring a table from its changelog. Both systems read the same topic.
+//! Cost of restoring a table from its changelog.
 
-use std::time::{Duration, Instant};
-
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use bytes::Bytes;
-use client::ProducerRecord;
+use client::{Compression, ProducerRecord};
 use fastrand::Rng;
 
-use super::digest::{Compare, Digester};
-use super::job::{Guarantee, Job, System};
-use super::report::{Cost, Report};
-use super::stage::Stage;
-use super::topics::Topics;
-use super::worker::{Sample, Status, Worker};
+use super::fixture::Fixture;
+use super::job::Guarantee;
+use super::worker::System;
+use crate::digest::{Compare, Digester};
+use crate::harness::Contender;
 
+const ROWS: u64 = 500_000;
 /// Key and value together.
-pub(super) const ROW_BYTES: u64 = 1_000;
+const ROW_BYTES: u64 = 1_000;
 const KEY_BYTES: usize = 16;
 /// Size of the random text that values are sliced from, large enough to avoid repeats within a
 /// store block.
 const TEXT_BYTES: usize = 8 << 20;
 /// Number of rows verified after restoration.
-pub(super) const LOOKUPS: u64 = 1_000;
-const TIMEOUT: Duration = Duration::from_secs(600);
-const LOOKUP_TIMEOUT: Duration = Duration::from_secs(60);
-const POLL: Duration = Duration::from_millis(50);
+const LOOKUPS: u64 = 1_000;
 /// Avoids log cleaning, which would use a core and remove nothing.
 const CHANGELOG: [(&str, &str); 2] =
     [("cleanup.policy", "compact"), ("min.compaction.lag.ms", "86400000")];
@@ -37,60 +32,37 @@ fn row(text: &Bytes, number: u64) -> (Bytes, Bytes) {
     (format!("{mixed:0KEY_BYTES$x}").into(), text.slice(start..start + length))
 }
 
-pub(super) fn measure(stage: &mut Stage<'_>, report: &mut Report) -> Result<()> {
-    let rows = (stage.options.restore_bytes() / ROW_BYTES).max(LOOKUPS);
+pub(super) fn contenders(fixture: &Fixture) -> Vec<Contender<'_>> {
+    let (topics, rows) = (&fixture.topics, fixture.environment.scaled(ROWS));
     let mut rng = Rng::with_seed(rows);
     let text: Bytes = (0..TEXT_BYTES).map(|_| rng.alphanumeric() as u8).collect();
-    let mut job = stage.job("lookup", Guarantee::AtLeastOnce, "")?;
-    job.input.clone_from(&job.id);
-    let [changelog, table, keys] =
-        ["rows-changelog", "rows", "keys"].map(|t| format!("{}-{t}", job.id));
-    stage.topics.create(&changelog, &CHANGELOG)?;
-    stage.topics.create(&table, &[])?;
-    stage.topics.create(&keys, &[])?;
-    let all = (0..rows).map(|number| row(&text, number));
-    stage.topics.fill(all.map(|(k, v)| ProducerRecord::new(&changelog, v).with_key(k)))?;
+    System::contenders(&[System::Rust, System::Kafka], move |system| {
+        let mut job = fixture.job("lookup", Guarantee::ExactlyOnce, "")?;
+        job.input.clone_from(&job.id);
+        let [changelog, table, keys] =
+            ["rows-changelog", "rows", "keys"].map(|name| format!("{}-{name}", job.id));
+        topics.create(&changelog, &CHANGELOG)?;
+        topics.create(&table, &[])?;
+        topics.create(&keys, &[])?;
+        let all = (0..rows).map(|number| row(&text, number));
+        let all = all.map(|(key, value)| ProducerRecord::new(&changelog, value).with_key(key));
+        topics.fill(Compression::None, all)?;
 
-    // Kafka Streams is first, because it writes nothing to the changelog.
-    for system in stage.options.among(&[System::Kafka, System::Rust]) {
-        job.output = format!("{}-{system:?}", job.id);
-        stage.topics.create(&job.output, &[])?;
-        let some: Vec<_> = (1..=LOOKUPS).map(|n| row(&text, n * rows / LOOKUPS - 1)).collect();
-        let cost = stage.run(system, &job, |topics, worker, before| {
-            let cost = restored(worker, before, (rows * ROW_BYTES) as f64)?;
-            look_up(topics, &job, &keys, &some)?;
-            Ok(cost)
+        let mut expected = Digester::new(Compare::All);
+        let lookups = (0..LOOKUPS).map(|number| {
+            let (key, value) = row(&text, number * (rows - 1) / (LOOKUPS - 1));
+            expected.add(Some(&key), Some(&value));
+            ProducerRecord::new(&keys, "?").with_key(key)
+        });
+        topics.fill(Compression::None, lookups)?;
+
+        let round = fixture.run(system, &job, |worker| {
+            let meter = worker.meter()?;
+            worker.wait_for_commit(topics, &job, &[keys])?;
+            meter.finish(rows)
         })?;
-        eprintln!("  restoration, {}: {cost}", system.name());
-        report.restoration.entry(system).or_default().push(cost);
-    }
-    stage.topics.delete_all_of(&job.id)
-}
-
-fn restored(worker: &Worker, before: Sample, bytes: f64) -> Result<Cost> {
-    worker.until(before, (TIMEOUT, POLL), Status::is_running)?;
-    Ok(Cost::between(before, worker.sample()?, bytes, worker.memory("VmHWM")?))
-}
-
-/// Fails unless the worker has these rows.
-fn look_up(topics: &Topics, job: &Job, keys: &str, rows: &[(Bytes, Bytes)]) -> Result<()> {
-    topics.fill(
-        rows.iter().map(|(key, _)| ProducerRecord::new(keys.to_owned(), "?").with_key(key.clone())),
-    )?;
-    let mut expected = Digester::new(Compare::LastOfKey);
-    rows.iter().for_each(|(key, value)| expected.add(Some(key), Some(value)));
-    let (expected, began) = (expected.finish(), Instant::now());
-    loop {
-        let found = topics.digest(&job.output, Compare::LastOfKey)?;
-        if found == expected {
-            return Ok(());
-        }
-        let is_early = found.results < expected.results && began.elapsed() < LOOKUP_TIMEOUT;
-        ensure!(
-            is_early,
-            "the {} rows that it finds are not the {LOOKUPS} expected",
-            found.results
-        );
-        std::thread::sleep(POLL);
-    }
+        topics.digest(&job.output, Compare::All)?.verify(expected.finish())?;
+        topics.delete(&job.id)?;
+        Ok(round)
+    })
 }

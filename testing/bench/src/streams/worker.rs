@@ -1,171 +1,163 @@
-//! The process of a worker, ours or Kafka's. Both answer `GET /status`.
+//! The process of a worker, Vltava's or Kafka's. Both serve `GET /status`.
 
-use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use rustix::process::{Pid, Signal, kill_process};
 use serde::Deserialize;
 
-use crate::admin::request;
-use crate::server::{self, Server};
+use super::job::{Guarantee, Job};
+use crate::harness::{Contender, Environment, Meter, Process, Round, free_port, http};
+use crate::topics::{Offsets, POLL, Topics};
 
-const START_TIMEOUT: Duration = Duration::from_secs(60);
-const START_POLL: Duration = Duration::from_millis(2);
-/// Log lines shown on failure.
-const LAST_LINES: usize = 20;
+const JAVA_SOURCES: [(&str, &str); 4] = [
+    ("Apps.java", include_str!("../../drivers/streams/Apps.java")),
+    ("Json.java", include_str!("../../drivers/streams/Json.java")),
+    ("Nexmark.java", include_str!("../../drivers/streams/Nexmark.java")),
+    ("Worker.java", include_str!("../../drivers/streams/Worker.java")),
+];
+const TIMEOUT: Duration = Duration::from_secs(120);
+/// Infrequent, because status requests cost the worker CPU time.
+const STATUS_INTERVAL: Duration = Duration::from_secs(1);
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-pub(super) struct Status {
-    state: String,
-    message: Option<String>,
-    processed: u64,
-    failed: u64,
-    restarts: u64,
-    tasks: Vec<Task>,
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum System {
+    /// Vltava, with the app in Rust.
+    Rust,
+    /// Vltava, with the app in YAML.
+    Declared,
+    Kafka,
 }
 
-#[derive(Debug, Deserialize)]
-struct Task {
-    restoring: bool,
-}
-
-impl Status {
-    pub(super) fn is_running(&self) -> bool {
-        self.state == "RUNNING" && !self.tasks.iter().any(|task| task.restoring)
+impl System {
+    pub(super) fn contenders<'a>(
+        systems: &[Self],
+        round: impl Fn(Self) -> Result<Round> + Clone + 'a,
+    ) -> Vec<Contender<'a>> {
+        let contender = |&system| {
+            let round = round.clone();
+            let round = move || round(system);
+            match system {
+                Self::Rust => Contender::subject("Vltava", round),
+                Self::Declared => Contender::subject("Vltava, YAML", round),
+                Self::Kafka => Contender::peer("Kafka Streams", round),
+            }
+        };
+        systems.iter().map(contender).collect()
     }
 }
 
-/// The clocks of a worker at one moment.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Sample {
-    pub(super) cpu_seconds: f64,
-    pub(super) at: Instant,
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Status {
+    state: String,
+    processed: u64,
+    failed: u64,
+    restarts: u64,
+}
+
+impl Status {
+    fn is_healthy(&self) -> bool {
+        !self.state.contains("ERROR") && self.failed + self.restarts == 0
+    }
 }
 
 #[derive(Debug)]
 pub(super) struct Worker {
-    process: Server,
-    /// The worker's PID, even if `process` is a profiler.
-    pid: u32,
-    log: PathBuf,
-    pub(super) spawned: Instant,
+    process: Process,
+    address: String,
 }
 
 impl Worker {
-    /// Starts the worker and waits until it responds on `port`.
-    pub(super) fn spawn(
-        command: Command,
-        port: u16,
-        log: &Path,
-        pid_file: Option<&Path>,
-    ) -> Result<Self> {
-        let spawned = Instant::now();
-        let process = Server::spawn(0, command, port)?;
-        let mut worker = Self { pid: process.pid(), process, log: log.to_owned(), spawned };
-        let noted = |file| std::fs::read_to_string(file).ok()?.trim().parse().ok();
-        loop {
-            let answer = worker.send("GET", "/status", "");
-            worker.pid = pid_file.and_then(noted).unwrap_or(worker.pid);
-            let Err(error) = answer else { return Ok(worker) };
-            if worker.process.has_ended()? || spawned.elapsed() > START_TIMEOUT {
-                worker.show_log();
-                return Err(error.context("the worker does not start"));
-            }
-            std::thread::sleep(START_POLL);
+    /// Starts `drivers/streams/Worker.java` without an app.
+    pub(super) fn jvm(environment: &Environment) -> Result<Self> {
+        let (classes, port) = (environment.compile_java(&JAVA_SOURCES)?, free_port()?);
+        let mut command = environment.java(&[&classes])?;
+        command.args(["-Xms1G", "-Xmx1G", "Worker", &port.to_string()]);
+        let process = Process::spawn(&mut command, &classes.join("output"))?;
+        let worker = Self { process, address: format!("127.0.0.1:{port}") };
+        worker.process.until("the JVM to start", || worker.status())?;
+        Ok(worker)
+    }
+
+    pub(super) fn vltava(environment: &Environment, system: System, job: &Job) -> Result<Self> {
+        let mut command;
+        if system == System::Declared {
+            let file = job.directory.join("app.yaml");
+            std::fs::write(&file, job.yaml().context("the app has no YAML form")?)?;
+            command = environment.vltava()?;
+            command.args(["streams", "--app"]).arg(file);
+        } else {
+            command = environment.program("streams-worker")?;
+            command.args(job.arguments());
         }
+        let address = format!("127.0.0.1:{}", free_port()?);
+        command.args(["--bootstrap", &job.bootstrap, "--admin-listen", &address]);
+        command.arg("--state-dir").arg(job.state_dir());
+        Ok(Self { process: Process::spawn(&mut command, &job.directory.join("output"))?, address })
     }
 
     pub(super) fn send(&self, method: &str, path: &str, body: &str) -> Result<String> {
-        let (status, answer) = request(&self.process.address, method, path, body)?;
-        ensure!(status == 200, "{method} {path}: {status} {answer}");
-        Ok(answer)
+        let (status, response) = http::request(&self.address, method, path, body)?;
+        ensure!(status == 200, "{method} {path}: {status} {response}");
+        Ok(response)
     }
 
-    /// Fails if anything has failed in the worker.
-    pub(super) fn status(&self) -> Result<Status> {
-        let answer = self.send("GET", "/status", "").context("the worker does not answer")?;
-        let status: Status = serde_json::from_str(&answer)?;
-        let Status { state, message, failed, restarts, .. } = &status;
-        ensure!(
-            !state.contains("ERROR") && failed + restarts == 0,
-            "the worker is {state}, with {failed} failed records and {restarts} restarts {}",
-            message.as_deref().unwrap_or_default()
-        );
-        Ok(status)
+    fn status(&self) -> Result<Status> {
+        Ok(serde_json::from_str(&self.send("GET", "/status", "")?)?)
     }
 
-    /// Waits for a matching status and returns the last sample before it, which may be `first`.
-    pub(super) fn until(
-        &self,
-        first: Sample,
-        (timeout, poll): (Duration, Duration),
-        is_wanted: impl Fn(&Status) -> bool,
-    ) -> Result<Sample> {
-        let mut before = first;
-        loop {
-            let (sample, status) = (self.sample()?, self.status()?);
-            if is_wanted(&status) {
-                return Ok(before);
-            }
-            let waited = first.at.elapsed();
-            ensure!(waited < timeout, "the worker is {} after {waited:.0?}", status.state);
-            before = sample;
-            std::thread::sleep(poll);
-        }
-    }
-
-    /// Waits for processing to start and returns the preceding sample.
-    pub(super) fn begun(&self, started: Sample) -> Result<Sample> {
-        self.until(started, (START_TIMEOUT, START_POLL), |s| s.is_running() || s.processed > 0)
-    }
-
-    /// Takes a sample that excludes JIT compiler time, which a long-running JVM no longer spends.
-    pub(super) fn sample(&self) -> Result<Sample> {
-        let mut cpu_seconds = server::cpu_seconds_of(self.pid)?;
-        for thread in std::fs::read_dir(format!("/proc/{}/task", self.pid))? {
-            // A thread may have ended meanwhile.
-            let stat = std::fs::read_to_string(thread?.path().join("stat")).unwrap_or_default();
-            if stat.contains(" CompilerThre") {
-                cpu_seconds -= server::cpu_seconds_in(&stat)?;
-            }
-        }
-        Ok(Sample { cpu_seconds, at: Instant::now() })
-    }
-
-    /// A size of `/proc/PID/status`, in bytes.
-    pub(super) fn memory(&self, name: &str) -> Result<f64> {
-        Ok(server::memory_of(self.pid, name)? as f64)
-    }
-
-    pub(super) fn reset_peak(&self) -> Result<()> {
-        server::reset_peak(self.pid)
-    }
-
-    pub(super) fn show_log(&self) {
-        let text = std::fs::read_to_string(&self.log).unwrap_or_default();
-        let lines: Vec<&str> = text.lines().collect();
-        eprintln!("{}", lines[lines.len().saturating_sub(LAST_LINES)..].join("\n"));
-    }
-
-    /// Stops the worker and lets any profiler finish writing its output.
-    pub(super) fn stop(mut self) -> Result<()> {
-        self.signal(Signal::TERM)?;
-        self.process.wait_for_end()
-    }
-
-    fn signal(&mut self, signal: Signal) -> Result<()> {
-        if !self.process.has_ended()? {
-            kill_process(Pid::from_raw(self.pid as i32).context("no process id")?, signal)?;
-        }
+    fn check_health(&self) -> Result<()> {
+        let status = self.status().with_context(|| self.process.log_tail())?;
+        ensure!(status.is_healthy(), "the worker failed: {status:?}\n{}", self.process.log_tail());
         Ok(())
+    }
+
+    pub(super) fn meter(&self) -> Result<Meter> {
+        Meter::start([self.process.pid()])
+    }
+
+    /// Waits for the app to run. The meter starts at the last poll before that, so it misses no
+    /// record.
+    pub(super) fn meter_after_startup(&self) -> Result<Meter> {
+        let mut meter = self.meter()?;
+        self.process.until("the app to start", || {
+            let (next, status) = (self.meter()?, self.status()?);
+            if status.state == "RUNNING" || status.processed > 0 || !status.is_healthy() {
+                return Ok(());
+            }
+            meter = next;
+            anyhow::bail!("the worker is {}", status.state)
+        })?;
+        Ok(meter)
+    }
+
+    /// Waits until the job has committed all records of `inputs` and of its repartition topics.
+    pub(super) fn wait_for_commit(&self, topics: &Topics, job: &Job, inputs: &[String]) -> Result<()> {
+        let mut sources = topics.list(&job.id)?;
+        sources.retain(|topic| topic.ends_with("-repartition"));
+        sources.extend_from_slice(inputs);
+        let (started, mut checked, mut previous) = (Instant::now(), Instant::now(), None);
+        loop {
+            let (committed, ends) = (topics.committed(&job.id)?, topics.ends(&sources)?);
+            // Two polls must agree, because transaction markers are not written atomically.
+            if previous.as_ref() == Some(&ends) {
+                return self.check_health();
+            }
+            previous = is_committed(&committed, &ends, job.guarantee).then_some(ends);
+            if checked.elapsed() > STATUS_INTERVAL {
+                self.check_health()?;
+                checked = Instant::now();
+            }
+            ensure!(started.elapsed() < TIMEOUT, "timed out with the offsets {committed:?}");
+            std::thread::sleep(POLL);
+        }
     }
 }
 
-impl Drop for Worker {
-    fn drop(&mut self) {
-        self.signal(Signal::KILL).ok();
-    }
+/// Allows for a trailing transaction marker, whose offset need not be committed.
+fn is_committed(committed: &Offsets, ends: &Offsets, guarantee: Guarantee) -> bool {
+    ends.iter().all(|(id, end)| {
+        let has_marker = guarantee == Guarantee::ExactlyOnce && id.topic.ends_with("-repartition");
+        committed.get(id).copied().unwrap_or(0) + i64::from(has_marker) >= *end
+    })
 }

@@ -1,26 +1,35 @@
-//! Compares topic contents, ignoring record order and JSON field order.
+//! Compares sets of records, ignoring record order and JSON field order.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 
-use serde_json::Value;
+use anyhow::{Result, ensure};
 
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Compare {
+pub(crate) enum Compare {
     All,
     /// For updates, which a cache may coalesce.
     LastOfKey,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Digest {
-    pub(super) results: u64,
+pub(crate) struct Digest {
+    pub(crate) results: u64,
     sum: u64,
+}
+
+impl Digest {
+    pub(crate) fn verify(self, expected: Self) -> Result<()> {
+        let (found, count) = (self.results, expected.results);
+        ensure!(found > 0, "the output is empty");
+        ensure!(self == expected, "the {found} results differ from the {count} expected");
+        Ok(())
+    }
 }
 
 /// Digests a topic. Records of each key must be added in order.
 #[derive(Debug)]
-pub(super) struct Digester {
+pub(crate) struct Digester {
     compare: Compare,
     digest: Digest,
     /// Hashes of keys, and of their last records.
@@ -31,16 +40,23 @@ fn hash(what: impl Hash) -> u64 {
     BuildHasherDefault::<DefaultHasher>::default().hash_one(what)
 }
 
+/// Sums the hashes of a flat JSON object's fields, which is much faster than parsing it.
+fn hash_value(value: &[u8]) -> u64 {
+    match value {
+        [b'{', fields @ .., b'}'] => {
+            fields.split(|byte| *byte == b',').map(hash).fold(0, u64::wrapping_add)
+        }
+        _ => hash(value),
+    }
+}
+
 impl Digester {
-    pub(super) fn new(compare: Compare) -> Self {
+    pub(crate) fn new(compare: Compare) -> Self {
         Self { compare, digest: Digest::default(), last: HashMap::new() }
     }
 
-    pub(super) fn add(&mut self, key: Option<&[u8]>, value: Option<&[u8]>) {
-        let object = value.filter(|bytes| bytes.starts_with(b"{"));
-        // The hash of an object does not depend on the order of its fields.
-        let object = object.and_then(|bytes| serde_json::from_slice::<Value>(bytes).ok());
-        let record = object.map_or_else(|| hash((key, value)), |object| hash((key, object)));
+    pub(crate) fn add(&mut self, key: Option<&[u8]>, value: Option<&[u8]>) {
+        let record = hash((key, value.map(hash_value)));
         let replaced = match self.compare {
             Compare::All => None,
             Compare::LastOfKey => self.last.insert(hash(key), record),
@@ -49,7 +65,7 @@ impl Digester {
         self.digest.sum = self.digest.sum.wrapping_add(record).wrapping_sub(replaced.unwrap_or(0));
     }
 
-    pub(super) fn finish(self) -> Digest {
+    pub(crate) fn finish(self) -> Digest {
         self.digest
     }
 }

@@ -1,0 +1,66 @@
+//! Writes a topic of schemaless JSON to JSON Lines objects in SeaweedFS.
+
+use anyhow::Result;
+use client::Compression;
+use e2e::s3::{self, S3};
+use serde_json::json;
+
+use super::fixture::Fixture;
+use super::orders::Orders;
+use super::{JSON_CONVERTER, MINIMAL_CONNECTOR};
+use crate::digest::{Compare, Digester};
+use crate::harness::Contender;
+
+const RECORDS: u64 = 600_000;
+const OBJECT_RECORDS: u64 = 100_000;
+
+pub(super) fn sink(fixture: &Fixture) -> Result<Vec<Contender<'_>>> {
+    let server = S3::start()?;
+    let inputs = fixture.inputs(RECORDS, |records| {
+        // Only full objects are written.
+        let records = records.next_multiple_of(records.min(OBJECT_RECORDS));
+        let orders = Orders::new(fixture.name(), records).produce(&fixture.topics, Compression::None)?;
+        let mut expected = Digester::new(Compare::All);
+        orders.values.iter().for_each(|value| expected.add(None, Some(value)));
+        Ok((orders.name, records, expected.finish()))
+    })?;
+    Ok(fixture.contenders(MINIMAL_CONNECTOR, move |worker| {
+        let class = if worker.is_kafka { "S3Sink" } else { "io.confluent.connect.s3.S3SinkConnector" };
+        inputs.measure(|(topic, records, expected)| {
+            let (name, flush_size) = (fixture.name(), OBJECT_RECORDS.min(*records));
+            let config = json!({
+                "connector.class": class,
+                "store.url": server.url(),
+                "s3.bucket.name": s3::BUCKET,
+                "s3.region": s3::REGION,
+                "aws.access.key.id": s3::ACCESS_KEY,
+                "aws.secret.access.key": s3::SECRET_KEY,
+                "storage.class": "io.confluent.connect.s3.storage.S3Storage",
+                "format.class": "io.confluent.connect.s3.format.json.JsonFormat",
+                "flush.size": flush_size.to_string(),
+                "topics": topic,
+                "topics.dir": name,
+                "value.converter": JSON_CONVERTER,
+                "value.converter.schemas.enable": "false",
+            });
+            let objects = || list(&server, &format!("{name}%2F{topic}%2Fpartition%3D0%2F"));
+            let is_done = || Ok(objects()?.len() as u64 * flush_size >= *records);
+            let round = worker.copy(&name, &config, *records, is_done)?;
+            let mut output = Digester::new(Compare::All);
+            for path in objects()? {
+                for line in server.request("GET", &path, "")?.lines() {
+                    output.add(None, Some(line.as_bytes()));
+                }
+            }
+            output.finish().verify(*expected)?;
+            Ok(round)
+        })
+    }))
+}
+
+/// Lists objects. The prefix and the results are URL-encoded.
+fn list(server: &S3, prefix: &str) -> Result<Vec<String>> {
+    let listing = server.request("GET", &format!("?list-type=2&prefix={prefix}"), "")?;
+    let keys = listing.split("<Key>").filter_map(|rest| rest.split_once(".json</Key>"));
+    Ok(keys.map(|(key, _)| key.replace('=', "%3D").replace('+', "%2B") + ".json").collect())
+}
