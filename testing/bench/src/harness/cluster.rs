@@ -57,7 +57,7 @@ impl Plan {
 /// The addresses and files of a broker.
 #[derive(Debug)]
 pub(crate) struct Node {
-    pub(crate) id: i32,
+    id: i32,
     pub(crate) address: String,
     pub(crate) tls_address: String,
     controller_address: String,
@@ -110,7 +110,10 @@ impl Node {
             .set("controller.listener.names", "CONTROLLER")
             .set("listeners", format!("{listeners},CONTROLLER://{}", self.controller_address))
             .set("advertised.listeners", listeners)
-            .set("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL")
+            .set(
+                "listener.security.protocol.map",
+                "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL",
+            )
             .set("log.dirs", self.directory.join("data").display());
         let config = self.write_config(config)?;
         let mut format = environment.java(&[])?;

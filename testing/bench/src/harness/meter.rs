@@ -90,14 +90,15 @@ impl CpuTime {
         let fields = stat.rsplit(')').next().unwrap_or_default().split_whitespace();
         let ticks = fields.skip(11).take(2).map(str::parse::<f64>).sum::<Result<f64, _>>()?;
         // A thread may exit while the directory is read.
-        let threads = std::fs::read_dir(format!("/proc/{pid}/task"))?.flatten().filter_map(|task| {
-            let read = |name| read_to_string(task.path().join(name)).ok();
-            let nanoseconds: f64 = read("schedstat")?.split(' ').next()?.parse().ok()?;
-            // The kernel truncates names such as "C2 CompilerThread0".
-            let is_compiler = read("comm")?.contains(" CompilerThre");
-            let id = task.file_name().to_str()?.parse().ok()?;
-            Some((id, Thread { seconds: nanoseconds / 1e9, is_compiler }))
-        });
+        let threads =
+            std::fs::read_dir(format!("/proc/{pid}/task"))?.flatten().filter_map(|task| {
+                let read = |name| read_to_string(task.path().join(name)).ok();
+                let nanoseconds: f64 = read("schedstat")?.split(' ').next()?.parse().ok()?;
+                // The kernel truncates names such as "C2 CompilerThread0".
+                let is_compiler = read("comm")?.contains(" CompilerThre");
+                let id = task.file_name().to_str()?.parse().ok()?;
+                Some((id, Thread { seconds: nanoseconds / 1e9, is_compiler }))
+            });
         Ok(Self { process_seconds: ticks * tick_seconds(), threads: threads.collect() })
     }
 

@@ -90,7 +90,8 @@ impl<F> Suite<'_, F> {
         workload: Workload,
         contenders: impl FnOnce(&F) -> Result<Vec<Contender<'_>>>,
     ) {
-        let workload = if workload.table.is_empty() { workload.table(self.table) } else { workload };
+        let workload =
+            if workload.table.is_empty() { workload.table(self.table) } else { workload };
         if !self.bench.is_running {
             self.bench.catalog.push(workload);
         } else if self.bench.selects(&workload) {

@@ -1,8 +1,8 @@
 //! A minimal broker (the "floor") that gives a lower bound for any broker's cost on this machine.
 //!
 //! Produce decodes the request, checks each batch's CRC, assigns offsets, writes to the page cache
-//! and responds. Fetch uses `sendfile`. Each partition has one replica and one file, each group has
-//! one member, and nothing survives a restart. A real broker's overhead over the floor is the cost
+//! and responds. Fetch uses `sendfile`. Each partition has one replica and one file, there are no
+//! groups, and nothing survives a restart. A real broker's overhead over the floor is the cost
 //! of deduplication, transactions, replication, recovery and limits.
 //!
 //! | file | contents |
@@ -18,7 +18,7 @@ mod others;
 mod produce_fetch;
 
 use std::collections::BTreeMap;
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -32,9 +32,9 @@ use log::Log;
 /// A server on this host that only receives, checks, writes and sends.
 #[derive(Debug, Parser)]
 struct Options {
-    /// Port on the loopback address.
+    /// Address to listen on.
     #[arg(long)]
-    port: u16,
+    listen: SocketAddr,
     /// Directory for partition files.
     #[arg(long)]
     data_dir: PathBuf,
@@ -44,7 +44,7 @@ type Topic = Arc<Vec<Log>>;
 
 #[derive(Debug)]
 struct Floor {
-    port: u16,
+    address: SocketAddr,
     data_dir: PathBuf,
     topics: Mutex<BTreeMap<Str, Topic>>,
     /// Append count. An empty fetch waits for it to increase.
@@ -60,10 +60,10 @@ impl Floor {
 
 fn main() -> Result<()> {
     let options = Options::parse();
-    std::fs::create_dir_all(&options.data_dir).context("failed to make the data folder")?;
-    let listener = TcpListener::bind(("127.0.0.1", options.port)).context("failed to listen")?;
+    std::fs::create_dir_all(&options.data_dir).context("failed to create the data directory")?;
+    let listener = TcpListener::bind(options.listen).context("failed to listen")?;
     let floor = Arc::new(Floor {
-        port: options.port,
+        address: options.listen,
         data_dir: options.data_dir,
         topics: Mutex::default(),
         appends: Mutex::default(),

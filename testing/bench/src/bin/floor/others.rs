@@ -1,4 +1,4 @@
-//! Supporting APIs: discovery, and coordination of single-member groups.
+//! Supporting APIs: discovery and topic management.
 
 use std::sync::Arc;
 
@@ -7,19 +7,12 @@ use bytes::Bytes;
 use protocol::messages::api_versions_response::ApiVersion;
 use protocol::messages::create_topics_request::CreatableTopic;
 use protocol::messages::create_topics_response::CreatableTopicResult;
-use protocol::messages::find_coordinator_response::Coordinator;
-use protocol::messages::join_group_response::JoinGroupResponseMember;
+use protocol::messages::delete_topics_response::DeletableTopicResult;
 use protocol::messages::list_offsets_response::{
     ListOffsetsPartitionResponse, ListOffsetsTopicResponse,
 };
 use protocol::messages::metadata_response::{
     MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
-};
-use protocol::messages::offset_commit_response::{
-    OffsetCommitResponsePartition, OffsetCommitResponseTopic,
-};
-use protocol::messages::offset_fetch_response::{
-    OffsetFetchResponsePartition, OffsetFetchResponseTopic,
 };
 use protocol::messages::*;
 use protocol::{ErrorCode, Segment, Str};
@@ -30,23 +23,14 @@ use crate::log::Log;
 
 /// The only broker.
 const NODE_ID: i32 = 1;
-/// The only member of any group.
-const MEMBER: Str = Str::from_static("member");
-const HOST: Str = Str::from_static("127.0.0.1");
 
 /// Supported APIs, limited to versions that identify topics by name.
-const SERVED: [(ApiKey, i16, i16); 14] = [
+const SERVED: [(ApiKey, i16, i16); 8] = [
     (ApiKey::Produce, 9, 9),
     (ApiKey::Fetch, 12, 12),
     (ApiKey::ListOffsets, 7, 7),
     (ApiKey::Metadata, 9, 9),
-    (ApiKey::OffsetCommit, 8, 8),
-    (ApiKey::OffsetFetch, 7, 7),
-    (ApiKey::FindCoordinator, 4, 4),
-    (ApiKey::JoinGroup, 5, 5),
-    (ApiKey::Heartbeat, 3, 3),
-    (ApiKey::LeaveGroup, 4, 4),
-    (ApiKey::SyncGroup, 3, 3),
+    (ApiKey::DeleteTopics, 5, 5),
     (ApiKey::ApiVersions, 0, 3),
     (ApiKey::CreateTopics, 5, 5),
     (ApiKey::InitProducerId, 4, 4),
@@ -76,17 +60,7 @@ impl Floor {
             ApiKey::InitProducerId => asked.with(|_: InitProducerIdRequest| {
                 Ok(InitProducerIdResponse { producer_id: 1, ..Default::default() })
             }),
-            ApiKey::FindCoordinator => asked.with(|request| Ok(self.find_coordinator(request))),
-            ApiKey::JoinGroup => asked.with(|request| Ok(join(request))),
-            ApiKey::SyncGroup => asked.with(|request: SyncGroupRequest| {
-                let own = request.assignments.into_iter().next();
-                let assignment = own.map(|own| own.assignment).unwrap_or_default();
-                Ok(SyncGroupResponse { assignment, ..Default::default() })
-            }),
-            ApiKey::Heartbeat => asked.with(|_: HeartbeatRequest| Ok(Default::default())),
-            ApiKey::LeaveGroup => asked.with(|_: LeaveGroupRequest| Ok(Default::default())),
-            ApiKey::OffsetFetch => asked.with(|request| Ok(no_offsets(request))),
-            ApiKey::OffsetCommit => asked.with(|request| Ok(forget_offsets(request))),
+            ApiKey::DeleteTopics => asked.with(|request| self.delete_topics(request)),
             _ => bail!("{key:?} is not served"),
         }
     }
@@ -117,8 +91,8 @@ impl Floor {
         MetadataResponse {
             brokers: vec![MetadataResponseBroker {
                 node_id: NODE_ID,
-                host: HOST,
-                port: self.port.into(),
+                host: Str::copy(&self.address.ip().to_string()),
+                port: self.address.port().into(),
                 rack: None,
             }],
             controller_id: NODE_ID,
@@ -130,7 +104,7 @@ impl Floor {
     fn create_topics(&self, request: CreateTopicsRequest) -> Result<CreateTopicsResponse> {
         let create = |topic: CreatableTopic| -> Result<CreatableTopicResult> {
             let topics = &mut *self.topics.lock();
-            let count = topic.num_partitions.max(topic.assignments.len() as i32);
+            let count = topic.num_partitions;
             let name = Str::copy(&topic.name);
             let mut error = ErrorCode::TOPIC_ALREADY_EXISTS;
             if !topics.contains_key(&name) {
@@ -172,16 +146,16 @@ impl Floor {
         ListOffsetsResponse { topics: topics.collect(), ..Default::default() }
     }
 
-    fn find_coordinator(&self, request: FindCoordinatorRequest) -> FindCoordinatorResponse {
-        let coordinator = |key| Coordinator {
-            key,
-            node_id: NODE_ID,
-            host: HOST,
-            port: self.port.into(),
-            ..Default::default()
-        };
-        let coordinators = request.coordinator_keys.into_iter().map(coordinator).collect();
-        FindCoordinatorResponse { coordinators, ..Default::default() }
+    fn delete_topics(&self, request: DeleteTopicsRequest) -> Result<DeleteTopicsResponse> {
+        let mut responses = Vec::new();
+        for name in request.topic_names {
+            let partitions = self.topics.lock().remove(&name).map_or(0, |logs| logs.len());
+            for index in 0..partitions {
+                std::fs::remove_file(self.data_dir.join(format!("{name}-{index}.log")))?;
+            }
+            responses.push(DeletableTopicResult { name: Some(name), ..Default::default() });
+        }
+        Ok(DeleteTopicsResponse { responses, ..Default::default() })
     }
 }
 
@@ -193,45 +167,4 @@ fn versions(error: ErrorCode) -> ApiVersionsResponse {
     };
     let api_keys = SERVED.into_iter().map(served).collect();
     ApiVersionsResponse { error_code: error.into(), api_keys, ..Default::default() }
-}
-
-fn join(request: JoinGroupRequest) -> JoinGroupResponse {
-    let protocol = request.protocols.into_iter().next().unwrap_or_default();
-    let (member_id, metadata) = (MEMBER, protocol.metadata);
-    JoinGroupResponse {
-        generation_id: 1,
-        protocol_name: Some(protocol.name),
-        leader: MEMBER,
-        member_id: MEMBER,
-        members: vec![JoinGroupResponseMember { member_id, metadata, ..Default::default() }],
-        ..Default::default()
-    }
-}
-
-fn no_offsets(request: OffsetFetchRequest) -> OffsetFetchResponse {
-    let topics = request.topics.unwrap_or_default().into_iter().map(|topic| {
-        let partition = |partition_index| OffsetFetchResponsePartition {
-            partition_index,
-            committed_offset: -1,
-            committed_leader_epoch: -1,
-            metadata: Some(Str::EMPTY),
-            ..Default::default()
-        };
-        let partitions = topic.partition_indexes.into_iter().map(partition).collect();
-        OffsetFetchResponseTopic { name: topic.name, partitions }
-    });
-    OffsetFetchResponse { topics: topics.collect(), ..Default::default() }
-}
-
-fn forget_offsets(request: OffsetCommitRequest) -> OffsetCommitResponse {
-    let topics = request.topics.into_iter().map(|topic| {
-        let partition = |partition_index| OffsetCommitResponsePartition {
-            partition_index,
-            error_code: ErrorCode::NONE.into(),
-        };
-        let partitions = topic.partitions.into_iter().map(|asked| partition(asked.partition_index));
-        let partitions = partitions.collect();
-        OffsetCommitResponseTopic { name: topic.name, partitions, ..Default::default() }
-    });
-    OffsetCommitResponse { topics: topics.collect(), ..Default::default() }
 }
