@@ -19,7 +19,7 @@ pub(crate) fn run_bench(Args { arguments }: &Args) -> Result<()> {
     // Includes the `vltava` package, so that both builds share their libraries.
     run(cargo()
         .args(["build", "--locked", "--package=bench", "--features=vltava/full"])
-        .args(["--bin=bench", "--bin=floor", "--bin=plain-loop", "--bin=streams-worker"])
+        .args(["--bin=bench", "--bin=floor", "--bin=streams-worker"])
         .args(Build::Release.arguments()))?;
     let program = workspace::target_dir().join("release/bench");
     let mut bench = command(&program);
@@ -38,8 +38,7 @@ pub(crate) fn run_bench(Args { arguments }: &Args) -> Result<()> {
             Need::debian("curl", "curl", WHY),
             Need::elsewhere("micromamba", WHY),
         ])?;
-        bench.env("BENCH_DEBEZIUM_LIB", peers::debezium::install()?);
-        bench.env("BENCH_CONNECTORS_LIB", peers::sources::install()?);
+        bench.env("BENCH_CONNECTORS_LIB", peers::connectors::install()?);
     }
     run(&mut bench)
 }

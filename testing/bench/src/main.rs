@@ -1,13 +1,15 @@
 //! Benchmarks Vltava against its peers and generates the figures in `docs/performance.md`.
 //!
 //! [`harness`] defines how everything is measured, and [`report`] stores and presents the results.
-//! The other modules contain workloads.
+//! The other modules contain workloads and their fixtures.
 
 mod broker;
 mod connect;
+mod digest;
 mod harness;
 mod report;
 mod streams;
+mod topics;
 
 use clap::Parser;
 

@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use client::{
-    Admin, AutoOffsetReset, Client, ClientConfig, Compression, Consumer, ConsumerConfig, ConsumerRecord, Isolation, NewTopic,
-    OffsetSpec, Producer, ProducerConfig, ProducerRecord, TopicPartition,
+    Admin, AutoOffsetReset, Client, ClientConfig, Compression, Consumer, ConsumerConfig,
+    ConsumerRecord, Isolation, NewTopic, OffsetSpec, Producer, ProducerConfig, ProducerRecord,
+    TopicPartition,
 };
 use tokio::runtime::Runtime;
 
@@ -73,12 +74,20 @@ impl Topics {
 
     pub(crate) fn producer(&self, linger_ms: u32, compression: Compression) -> Producer {
         let _entered = self.runtime.enter();
-        let config =
-            ProducerConfig { linger_ms, compression, batch_size_bytes: BATCH_BYTES, ..Default::default() };
+        let config = ProducerConfig {
+            linger_ms,
+            compression,
+            batch_size_bytes: BATCH_BYTES,
+            ..Default::default()
+        };
         Producer::new(&self.client, config)
     }
 
-    pub(crate) fn fill(&self, compression: Compression, records: impl Iterator<Item = ProducerRecord>) -> Result<()> {
+    pub(crate) fn fill(
+        &self,
+        compression: Compression,
+        records: impl Iterator<Item = ProducerRecord>,
+    ) -> Result<()> {
         let producer = self.producer(1_000, compression);
         self.wait("fill topics", async {
             for record in records {
@@ -113,7 +122,7 @@ impl Topics {
             auto_offset_reset: AutoOffsetReset::Earliest,
             isolation: Isolation::ReadCommitted,
             max_poll_records: 5_000,
- fetch_max_wait_ms: 20,
+            fetch_max_wait_ms: 20,
             ..ConsumerConfig::default()
         };
         let consumer = Consumer::new(&self.client, config);

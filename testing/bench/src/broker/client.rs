@@ -19,7 +19,8 @@ pub(super) struct Client {
 
 impl Client {
     pub(super) fn start(environment: &Environment) -> Result<Self> {
-        let (classes, port) = (environment.compile_java(&[("Client.java", SOURCE)])?, free_port()?);
+        let (classes, port) =
+            (environment.compile_java(&[("Client.java", SOURCE)], &[])?, free_port()?);
         let mut java = environment.java(&[&classes])?;
         java.args(["-Xms768m", "-Xmx768m", "-XX:+AlwaysPreTouch", "Client", &port.to_string()]);
         Ok(Self { process: Process::spawn(&mut java, &classes.join("output"))?, port })

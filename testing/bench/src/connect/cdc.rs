@@ -20,7 +20,8 @@ pub(super) fn snapshot(fixture: &Fixture) -> Result<Vec<Contender<'_>>> {
         inputs.measure(|orders| {
             let name = fixture.name();
             let (config, topic) = prepare(fixture, &database, &name, &orders.name)?;
-            let round = worker.copy(&name, &config, orders.count(), || orders.have_arrived(topics, &topic))?;
+            let round = worker
+                .copy(&name, &config, orders.count(), || orders.have_arrived(topics, &topic))?;
             orders.verify_and_delete(topics, &topic, is_insert_of)?;
             Ok(round)
         })
@@ -62,7 +63,12 @@ fn is_insert_of(event: &[u8], order: &[u8]) -> bool {
 }
 
 /// Creates a connector's publication and topic. Returns its config and the topic.
-fn prepare(fixture: &Fixture, database: &Database, name: &str, table: &str) -> Result<(Value, String)> {
+fn prepare(
+    fixture: &Fixture,
+    database: &Database,
+    name: &str,
+    table: &str,
+) -> Result<(Value, String)> {
     database.sql(&format!(
         "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE NOT active;
          CREATE PUBLICATION {name} FOR TABLE {table};"

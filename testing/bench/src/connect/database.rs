@@ -30,7 +30,8 @@ impl Database {
     }
 
     pub(super) fn create(&self, table: &str) -> Result<()> {
-        self.sql(&format!("CREATE TABLE {table} ({COLUMNS}) WITH (autovacuum_enabled = false)")).map(drop)
+        self.sql(&format!("CREATE TABLE {table} ({COLUMNS}) WITH (autovacuum_enabled = false)"))
+            .map(drop)
     }
 
     /// Creates a table with the orders.

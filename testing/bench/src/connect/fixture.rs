@@ -49,7 +49,11 @@ impl Fixture {
     }
 
     /// Prepares an input of `records` records, and one of a single record.
-    pub(super) fn inputs<T>(&self, records: u64, prepare: impl Fn(u64) -> Result<T>) -> Result<Inputs<T>> {
+    pub(super) fn inputs<T>(
+        &self,
+        records: u64,
+        prepare: impl Fn(u64) -> Result<T>,
+    ) -> Result<Inputs<T>> {
         Ok(Inputs { full: prepare(self.environment.scaled(records))?, single: prepare(1)? })
     }
 }

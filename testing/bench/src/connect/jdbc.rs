@@ -19,7 +19,11 @@ pub(super) fn source(fixture: &Fixture) -> Result<Vec<Contender<'_>>> {
         Ok(database.load(Orders::new(fixture.name(), rows))?.with_schemas())
     })?;
     Ok(fixture.contenders(MINIMAL_CONNECTOR, move |worker| {
-        let class = if worker.is_kafka { "JdbcSource" } else { "io.confluent.connect.jdbc.JdbcSourceConnector" };
+        let class = if worker.is_kafka {
+            "JdbcSource"
+        } else {
+            "io.confluent.connect.jdbc.JdbcSourceConnector"
+        };
         inputs.measure(|orders| {
             let name = fixture.name();
             let config = json!({
@@ -34,7 +38,8 @@ pub(super) fn source(fixture: &Fixture) -> Result<Vec<Contender<'_>>> {
             });
             let topic = format!("{name}{}", orders.name);
             topics.create(&topic, &[])?;
-            let round = worker.copy(&name, &config, orders.count(), || orders.have_arrived(topics, &topic))?;
+            let round = worker
+                .copy(&name, &config, orders.count(), || orders.have_arrived(topics, &topic))?;
             orders.verify_and_delete(topics, &topic, PartialEq::eq)?;
             Ok(round)
         })

@@ -47,7 +47,8 @@ pub(super) fn contenders<'a>(
             }
             let topic = format!("{name}.{}", orders.name);
             target.create(&topic, &[])?;
-            let round = worker.copy(&name, &config, orders.count(), || orders.have_arrived(target, &topic))?;
+            let round = worker
+                .copy(&name, &config, orders.count(), || orders.have_arrived(target, &topic))?;
             orders.verify_and_delete(target, &topic, PartialEq::eq)?;
             Ok(round)
         })

@@ -19,13 +19,15 @@ pub(super) fn sink(fixture: &Fixture) -> Result<Vec<Contender<'_>>> {
     let inputs = fixture.inputs(RECORDS, |records| {
         // Only full objects are written.
         let records = records.next_multiple_of(records.min(OBJECT_RECORDS));
-        let orders = Orders::new(fixture.name(), records).produce(&fixture.topics, Compression::None)?;
+        let orders =
+            Orders::new(fixture.name(), records).produce(&fixture.topics, Compression::None)?;
         let mut expected = Digester::new(Compare::All);
         orders.values.iter().for_each(|value| expected.add(None, Some(value)));
         Ok((orders.name, records, expected.finish()))
     })?;
     Ok(fixture.contenders(MINIMAL_CONNECTOR, move |worker| {
-        let class = if worker.is_kafka { "S3Sink" } else { "io.confluent.connect.s3.S3SinkConnector" };
+        let class =
+            if worker.is_kafka { "S3Sink" } else { "io.confluent.connect.s3.S3SinkConnector" };
         inputs.measure(|(topic, records, expected)| {
             let (name, flush_size) = (fixture.name(), OBJECT_RECORDS.min(*records));
             let config = json!({

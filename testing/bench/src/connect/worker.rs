@@ -42,11 +42,17 @@ impl Worker {
     /// Starts the equivalent of `connect-standalone.sh`, with the connectors on the class path.
     pub(super) fn kafka(environment: &Environment, bootstrap: &str) -> Result<Self> {
         let jars = environment.options.connectors_lib.as_ref();
-        let jars = jars.context("set --connectors-lib to the directory with the peer connectors")?;
+        let jars =
+            jars.context("set --connectors-lib to the directory with the peer connectors")?;
         let jars = std::path::absolute(jars)?.join("*");
         let classes = environment.compile_java(&JAVA_SOURCES, &[&jars])?;
         let mut command = environment.java(&[&jars, &classes])?;
-        command.args(["-Xms256M", "-Xmx2G", "-Duser.timezone=UTC", "-Daws.disableEc2Metadata=true"]);
+        command.args([
+            "-Xms256M",
+            "-Xmx2G",
+            "-Duser.timezone=UTC",
+            "-Daws.disableEc2Metadata=true",
+        ]);
         command.arg("org.apache.kafka.connect.cli.ConnectStandalone");
         Ok(Self { is_kafka: true, ..Self::start(environment, &mut command, bootstrap)? })
     }
@@ -54,7 +60,8 @@ impl Worker {
     fn start(environment: &Environment, command: &mut Command, bootstrap: &str) -> Result<Self> {
         let directory = environment.directory("worker")?;
         let address = format!("127.0.0.1:{}", free_port()?);
-        let settings = format!("bootstrap.servers={bootstrap}\nlisteners=http://{address}\n{SETTINGS}");
+        let settings =
+            format!("bootstrap.servers={bootstrap}\nlisteners=http://{address}\n{SETTINGS}");
         std::fs::write(directory.join("worker.properties"), settings)?;
         command.arg("worker.properties").current_dir(&directory);
         let process = Process::spawn(command, &directory.join("output"))?;

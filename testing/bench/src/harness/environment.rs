@@ -1,5 +1,6 @@
 //! The programs and scratch space available to a fixture.
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -51,19 +52,25 @@ impl Environment {
     /// Returns `java` with the flags of Kafka's scripts, and with Kafka's jars and `class_path`. The
     /// caller adds the heap size and the main class.
     pub(crate) fn java(&self, class_path: &[&Path]) -> Result<Command> {
-        let jars = self.kafka_jars()?;
         let mut command = Command::new("java");
         // Keeps compiler threads alive, because the CPU time of an exited thread cannot be read.
         command.args(SERVER_FLAGS).arg("-XX:-UseDynamicNumberOfCompilerThreads");
-        command.arg("-cp").arg(std::env::join_paths([&[jars.as_path()], class_path].concat())?);
+        command.arg("-cp").arg(self.class_path(class_path)?);
         Ok(command)
     }
 
-    /// Compiles pairs of file name and source against Kafka's jars. Returns the class directory.
-    pub(crate) fn compile_java(&self, sources: &[(&str, &str)]) -> Result<PathBuf> {
+    /// Compiles pairs of file name and source against Kafka's jars and `class_path`. Returns the
+    /// class directory.
+    pub(crate) fn compile_java(
+        &self,
+        sources: &[(&str, &str)],
+        class_path: &[&Path],
+    ) -> Result<PathBuf> {
         let classes = self.directory("classes")?;
         let mut javac = Command::new("javac");
-        javac.args(["-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp"]).arg(self.kafka_jars()?);
+        javac
+            .args(["-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp"])
+            .arg(self.class_path(class_path)?);
         for (name, source) in sources {
             std::fs::write(classes.join(name), source)?;
             javac.arg(classes.join(name));
@@ -73,9 +80,10 @@ impl Environment {
         Ok(classes)
     }
 
-    fn kafka_jars(&self) -> Result<PathBuf> {
+    fn class_path(&self, additional: &[&Path]) -> Result<OsString> {
         let directory = self.options.kafka_lib.as_ref().filter(|path| path.is_dir());
         let directory = directory.context("set --kafka-lib to the directory with Kafka's jars")?;
-        Ok(std::path::absolute(directory)?.join("*"))
+        let jars = std::path::absolute(directory)?.join("*");
+        Ok(std::env::join_paths([&[jars.as_path()], additional].concat())?)
     }
 }

@@ -39,10 +39,7 @@ pub(crate) struct Options {
     /// Directory with Apache Kafka's jars
     #[arg(long, env = "BENCH_KAFKA_LIB")]
     pub(super) kafka_lib: Option<PathBuf>,
-    /// Directory with the jars of Debezium's JDBC sink
-    #[arg(long, env = "BENCH_DEBEZIUM_LIB")]
-    pub(crate) debezium_lib: Option<PathBuf>,
-    /// Directory with the jars of the other Kafka Connect plugins
+    /// Directory with the jars of the peer connectors
     #[arg(long, env = "BENCH_CONNECTORS_LIB")]
     pub(crate) connectors_lib: Option<PathBuf>,
 }

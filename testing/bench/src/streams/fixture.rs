@@ -29,7 +29,8 @@ pub(super) struct Fixture {
 
 impl Fixture {
     pub(super) fn start(environment: &Environment) -> Result<Self> {
-        let first_minute = (SystemTime::now() - INPUT_AGE).duration_since(UNIX_EPOCH)?.as_secs() / 60;
+        let first_minute =
+            (SystemTime::now() - INPUT_AGE).duration_since(UNIX_EPOCH)?.as_secs() / 60;
         Ok(Self {
             environment: environment.clone(),
             topics: Topics::start(environment, PARTITIONS)?,

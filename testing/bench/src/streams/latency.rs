@@ -44,10 +44,14 @@ fn measure(topics: &Topics, worker: &Worker, job: &Job) -> Result<Round> {
     let bids: Vec<_> = bids.map(|event| event.value).take(BIDS).collect();
     let records = (RATE as f64 * (WARM_UP + COUNTED).as_secs_f64()) as usize;
     let bids = bids.iter().cycle().map(|bid| ProducerRecord::new(topic.clone(), bid.clone()));
-    let (producer, consumer) = (topics.producer(0, Compression::None), topics.consumer(&job.output));
+    let (producer, consumer) =
+        (topics.producer(0, Compression::None), topics.consumer(&job.output));
     let (meter, began) = (worker.meter_after_startup()?, Instant::now());
     let ((), mut micros) = topics.wait("pass bids through the worker", async {
-        tokio::try_join!(send(&producer, bids.take(records), began), receive(&consumer, records, began))
+        tokio::try_join!(
+            send(&producer, bids.take(records), began),
+            receive(&consumer, records, began)
+        )
     })?;
     let round = meter.finish(records as u64)?;
     micros.sort_unstable();

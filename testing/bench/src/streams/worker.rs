@@ -70,7 +70,7 @@ pub(super) struct Worker {
 impl Worker {
     /// Starts `drivers/streams/Worker.java` without an app.
     pub(super) fn jvm(environment: &Environment) -> Result<Self> {
-        let (classes, port) = (environment.compile_java(&JAVA_SOURCES)?, free_port()?);
+        let (classes, port) = (environment.compile_java(&JAVA_SOURCES, &[])?, free_port()?);
         let mut command = environment.java(&[&classes])?;
         command.args(["-Xms1G", "-Xmx1G", "Worker", &port.to_string()]);
         let process = Process::spawn(&mut command, &classes.join("output"))?;
@@ -132,7 +132,12 @@ impl Worker {
     }
 
     /// Waits until the job has committed all records of `inputs` and of its repartition topics.
-    pub(super) fn wait_for_commit(&self, topics: &Topics, job: &Job, inputs: &[String]) -> Result<()> {
+    pub(super) fn wait_for_commit(
+        &self,
+        topics: &Topics,
+        job: &Job,
+        inputs: &[String],
+    ) -> Result<()> {
         let mut sources = topics.list(&job.id)?;
         sources.retain(|topic| topic.ends_with("-repartition"));
         sources.extend_from_slice(inputs);
