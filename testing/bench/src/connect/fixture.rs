@@ -70,7 +70,6 @@ impl<T> Inputs<T> {
         let (full, startup) = (copy(&self.full)?, copy(&self.single)?);
         // In a very short round, the difference is mostly noise and can be negative.
         let net = |full: f64, startup: f64| (full - startup).max(full / 2.0);
-        eprintln!("DBG startup {:.3} cpu {:.3}", startup.seconds, startup.cpu_seconds);
         Ok(Round {
             seconds: net(full.seconds, startup.seconds),
             cpu_seconds: net(full.cpu_seconds, startup.cpu_seconds),

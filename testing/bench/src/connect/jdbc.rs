@@ -95,6 +95,6 @@ fn debezium_sink(table: &str) -> Value {
         "primary.key.mode": "record_value",
         "primary.key.fields": "id",
         "batch.size": "3000",
-        "dialect.postgres.unnest.insert.enabled": std::env::var("DBG_UNNEST").unwrap_or("true".into()),
+        "dialect.postgres.unnest.insert.enabled": "true",
     })
 }

@@ -1,6 +1,5 @@
 //! Cost of restoring a table from its changelog.
 
-use anyhow::Result;
 use bytes::Bytes;
 use client::{Compression, ProducerRecord};
 use fastrand::Rng;
