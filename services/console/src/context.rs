@@ -43,8 +43,8 @@ impl Context {
         self.session.credentials.is_some()
     }
 
-    /// Ends the sessions of a user whose password was revoked. Their broker connections would
-    /// otherwise stay authenticated.
+    /// Ends the sessions of a user whose password was revoked. They would otherwise last until
+    /// their next credential check.
     pub(crate) fn log_out_user(&self, name: &str) {
         self.visit.shared.auth.log_out_user(name);
     }

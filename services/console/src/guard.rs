@@ -53,7 +53,7 @@ async fn respond(shared: Arc<Shared>, request: Request, next: Next) -> Response 
     if let Err(error) = check_sender(&shared, &parts) {
         return (error.status, error.message).into_response();
     }
-    let visit = Arc::new(Visit::new(shared, &parts));
+    let visit = Arc::new(Visit::new(shared, &parts).await);
     let path = parts.uri.path();
     if visit.session.is_none() && path != LOGIN_PATH && !path.starts_with("/assets/") {
         return auth::require_login(&visit);

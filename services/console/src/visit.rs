@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Instant;
 
 use axum::http::request::Parts;
 use axum::http::{StatusCode, Uri, header};
@@ -38,10 +39,10 @@ struct RequestView<'a> {
 }
 
 impl Visit {
-    pub(crate) fn new(shared: Arc<Shared>, request: &Parts) -> Self {
+    pub(crate) async fn new(shared: Arc<Shared>, request: &Parts) -> Self {
         let cookie = Cookie::new(request);
         Self {
-            session: shared.auth.session(cookie.value()),
+            session: shared.auth.session(cookie.value(), Instant::now()).await,
             shared,
             cookie,
             query: Params::decode(request.uri.query().unwrap_or_default().as_bytes()),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use client::{Client, ClientConfig, ClientSecurity, SecurityProtocol};
+use client::{Client, ClientConfig, ClientError, ClientSecurity, SecurityProtocol};
 use http_server::login::Credentials;
 use parking_lot::Mutex;
 use security::sasl::Mechanism;
@@ -17,6 +17,9 @@ const PROTOCOL: &str = "security.protocol";
 /// Limits the CPU time and broker connections that unauthenticated clients can use.
 const MAX_CONCURRENT_LOGINS: usize = 4;
 const EXPIRY_INTERVAL: Duration = Duration::from_mins(1);
+/// Brokers keep a connection authenticated after its credentials are revoked, so sessions
+/// authenticate again on a new one.
+const RECHECK_INTERVAL: Duration = Duration::from_mins(1);
 
 enum Mode {
     /// Everyone acts with the configured identity.
@@ -65,11 +68,29 @@ impl Authenticator {
         }
     }
 
-    pub(crate) fn session(&self, id: &str) -> Option<Arc<Session>> {
-        match &self.mode {
-            Mode::Shared(session) => Some(Arc::clone(session)),
-            Mode::Login(..) => self.sessions.lock().get(id, Instant::now()),
+    /// Returns the session, unless it has expired or the cluster now rejects its credentials.
+    pub(crate) async fn session(&self, id: &str, now: Instant) -> Option<Arc<Session>> {
+        if let Mode::Shared(session) = &self.mode {
+            return Some(Arc::clone(session));
         }
+        let session = self.sessions.lock().get(id, now)?;
+        let mut checked = session.checked.lock().await;
+        if now.saturating_duration_since(*checked) >= RECHECK_INTERVAL {
+            // An outage must not log out the users who are investigating it.
+            let result = self.connect(session.client.security().clone()).await;
+            if result.is_err_and(|error| error.is_authentication()) {
+                self.log_out(id);
+                return None;
+            }
+            *checked = now;
+        }
+        Some(Arc::clone(&session))
+    }
+
+    async fn connect(&self, security: ClientSecurity) -> Result<Client, ClientError> {
+        let client = Client::with_security(self.client.clone(), security);
+        client.admin().describe_cluster().await?;
+        Ok(client)
     }
 
     /// Starts a session and returns its id.
@@ -82,8 +103,7 @@ impl Authenticator {
             _ => return Err(Error::invalid("This console has no login.")),
         };
         let _permit = self.logins.acquire().await.map_err(Error::internal)?;
-        let client = Client::with_security(self.client.clone(), security);
-        client.admin().describe_cluster().await?;
+        let client = self.connect(security).await?;
         Ok(self.sessions.lock().insert(Session::new(client, Some(credentials)), Instant::now()))
     }
 
@@ -115,4 +135,42 @@ fn split_login(properties: &Properties) -> Option<(Mechanism, Properties)> {
         tls.insert(PROTOCOL.to_owned(), protocol.to_owned());
         (mechanism, tls)
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use broker_testing::protected::ProtectedBroker;
+    use security::sasl::scram::Hash;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn revocation_ends_a_session_but_an_outage_does_not() {
+        let users = "SCRAM-SHA-256=[name=admin,password=p];SCRAM-SHA-256=[name=kim,password=p]";
+        let mut cluster = ProtectedBroker::start(&[("sasl.scram.initial.users", users)]).await;
+        let config = ConsoleConfig {
+            properties: cluster.login_keys("SCRAM-SHA-256", "ignored", "ignored"),
+            ..ConsoleConfig::new(&cluster.login_address())
+        };
+        let auth = Authenticator::new(&config).unwrap();
+        let log_in = |user: &str| {
+            auth.log_in(Credentials::Basic { user: user.into(), password: "p".into() })
+        };
+        let start = Instant::now();
+        let (admin, kim) = (log_in("admin").await.unwrap(), log_in("kim").await.unwrap());
+
+        let client = auth.session(&admin, start).await.unwrap().client.clone();
+        client.admin().delete_scram_credential("kim", Hash::Sha256).await.unwrap();
+        while let Ok(id) = log_in("kim").await {
+            auth.log_out(&id);
+        }
+        assert!(auth.session(&kim, start).await.is_some());
+        let due = Instant::now() + RECHECK_INTERVAL;
+        assert!(auth.session(&kim, due).await.is_none());
+        assert!(auth.session(&admin, due).await.is_some());
+
+        cluster.broker.stop().await;
+        assert!(auth.session(&admin, due + RECHECK_INTERVAL).await.is_some());
+        assert!(auth.session(&kim, due + RECHECK_INTERVAL).await.is_none());
+    }
 }

@@ -21,11 +21,19 @@ pub(crate) struct Session {
     pub(crate) credentials: Option<Credentials>,
     pub(crate) csrf_token: String,
     pub(crate) state: Mutex<Extensions>,
+    /// Time of the last credential check. Requests wait on the lock for a check in progress.
+    pub(super) checked: tokio::sync::Mutex<Instant>,
 }
 
 impl Session {
     pub(super) fn new(client: Client, credentials: Option<Credentials>) -> Arc<Self> {
-        Arc::new(Self { client, credentials, csrf_token: random_token(), state: Mutex::default() })
+        Arc::new(Self {
+            client,
+            credentials,
+            csrf_token: random_token(),
+            state: Mutex::default(),
+            checked: Instant::now().into(),
+        })
     }
 
     /// Returns the name to display, or `None` if the console has no login.
