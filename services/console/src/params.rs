@@ -43,6 +43,14 @@ impl Params {
         value.trim().parse().map(Some).map_err(|_| invalid(name, value))
     }
 
+    /// Parses an optional number that is not negative.
+    pub(crate) fn count(&self, name: &str) -> Result<Option<i64>> {
+        match self.parse::<i64>(name)? {
+            Some(count @ ..0) => Err(invalid(name, &count.to_string())),
+            count => Ok(count),
+        }
+    }
+
     /// Parses an optional variant of an enum.
     pub(crate) fn choice<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>> {
         let Some(text) = self.get(name) else { return Ok(None) };

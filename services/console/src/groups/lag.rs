@@ -1,12 +1,14 @@
 //! Consumer lag in records and in seconds.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 
 use client::{Client, ClientError, Isolation, TopicPartition};
+use futures_util::future::join_all;
 use protocol::messages::fetch_response::PartitionData;
 use serde::Serialize;
 
+use super::CONCURRENT_GROUPS;
 use crate::records::reader::{Fetched, fetch};
 use crate::topics::metadata::{self, Log, Topic};
 
@@ -85,33 +87,93 @@ impl Lag {
     }
 }
 
-/// Measures a group's lag in the partitions for which it has committed offsets.
-pub(crate) async fn of_group(
-    client: &Client,
-    group: &str,
-) -> Result<Vec<PartitionLag>, ClientError> {
-    let committed = client.admin().committed_offsets(group).await?;
-    measure(client, &committed.into_iter().map(|(id, offset)| (id, Some(offset))).collect()).await
+/// A group's partitions, each with its committed offset if it has one.
+type Committed = BTreeMap<TopicPartition, Option<i64>>;
+
+/// The leaders and offset ranges of partitions, fetched once for all groups on a page.
+pub(crate) struct Logs {
+    logs: HashMap<TopicPartition, Log>,
+    ranges: HashMap<TopicPartition, Range<i64>>,
 }
 
-/// Measures the lag behind the given offsets, in partition order. Omits deleted topics.
+impl Logs {
+    pub(crate) async fn fetch(client: &Client, groups: &[&Committed]) -> Result<Self, ClientError> {
+        let mut wanted = BTreeSet::new();
+        for committed in groups {
+            wanted.extend(committed.keys());
+        }
+        let mut names: Vec<_> = wanted.iter().map(|id| id.topic.clone()).collect();
+        names.dedup();
+        let mut logs: Vec<_> =
+            metadata::topics(client, Some(&names)).await?.iter().flat_map(Topic::logs).collect();
+        logs.retain(|log| wanted.contains(&log.id));
+        let ranges = metadata::ranges(client, &logs, Isolation::ReadUncommitted).await;
+        Ok(Self { logs: logs.into_iter().map(|log| (log.id.clone(), log)).collect(), ranges })
+    }
+
+    /// Measures the lag behind the given offsets, in partition order. Omits deleted topics.
+    pub(crate) async fn measure(
+        &self,
+        client: &Client,
+        committed: &Committed,
+    ) -> Vec<PartitionLag> {
+        let mut partitions = Vec::new();
+        for (id, offset) in committed {
+            if let Some(log) = self.logs.get(id) {
+                partitions.push(PartitionLag::new(
+                    log.clone(),
+                    *offset,
+                    self.ranges.get(id).cloned(),
+                ));
+            }
+        }
+        probe(client, &mut partitions).await;
+        partitions
+    }
+}
+
+/// The committed offsets of several groups, and the logs that they read.
+pub(crate) struct Snapshot {
+    groups: HashMap<String, Result<Committed, ClientError>>,
+    logs: Result<Logs, ClientError>,
+}
+
+impl Snapshot {
+    pub(crate) async fn fetch(client: &Client, names: &[&str]) -> Self {
+        let (admin, mut groups) = (client.admin(), HashMap::new());
+        for chunk in names.chunks(CONCURRENT_GROUPS) {
+            let results = join_all(chunk.iter().map(|name| admin.committed_offsets(name))).await;
+            for (name, result) in chunk.iter().zip(results) {
+                let committed: Result<Committed, _> =
+                    result.map(|all| all.into_iter().map(|(id, at)| (id, Some(at))).collect());
+                groups.insert((*name).to_owned(), committed);
+            }
+        }
+        let readable: Vec<_> = groups.values().flatten().collect();
+        let logs = Logs::fetch(client, &readable).await;
+        Self { groups, logs }
+    }
+
+    /// Measures a group's lag in the partitions for which it has committed offsets.
+    pub(crate) async fn lag(
+        &self,
+        client: &Client,
+        group: &str,
+    ) -> Result<Vec<PartitionLag>, ClientError> {
+        let committed = self.groups.get(group).ok_or(ClientError::Incomplete("the group"))?;
+        match (committed, &self.logs) {
+            (Ok(committed), Ok(logs)) => Ok(logs.measure(client, committed).await),
+            (Err(error), _) | (_, Err(error)) => Err(error.clone()),
+        }
+    }
+}
+
+/// Measures the lag of a single group.
 pub(crate) async fn measure(
     client: &Client,
-    committed: &BTreeMap<TopicPartition, Option<i64>>,
+    committed: &Committed,
 ) -> Result<Vec<PartitionLag>, ClientError> {
-    let mut names: Vec<_> = committed.keys().map(|id| id.topic.clone()).collect();
-    names.dedup();
-    let mut logs: Vec<_> =
-        metadata::topics(client, Some(&names)).await?.iter().flat_map(Topic::logs).collect();
-    logs.retain(|log| committed.contains_key(&log.id));
-    let mut ranges = metadata::ranges(client, &logs, Isolation::ReadUncommitted).await;
-    let lag = |log: Log| {
-        let (offset, range) = (committed[&log.id], ranges.remove(&log.id));
-        PartitionLag::new(log, offset, range)
-    };
-    let mut partitions: Vec<_> = logs.into_iter().map(lag).collect();
-    probe(client, &mut partitions).await;
-    Ok(partitions)
+    Ok(Logs::fetch(client, &[committed]).await?.measure(client, committed).await)
 }
 
 /// Reads the first unconsumed record of the lagging partitions, largest lag first.

@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use super::CONCURRENT_GROUPS;
 use super::history::History;
-use super::lag::{self, Lag};
+use super::lag::{Lag, Snapshot};
 use crate::paging::Pager;
 use crate::{Context, Error, Result};
 
@@ -77,18 +77,20 @@ pub(super) async fn page(cx: Context) -> Result<Response> {
         })
     });
     let (pager, mut rows) = (listing.page(&mut groups), Vec::new());
+    let names: Vec<_> = groups.iter().map(|group| group.name.as_str()).collect();
+    let snapshot = Snapshot::fetch(cx.client(), &names).await;
     for chunk in groups.chunks(CONCURRENT_GROUPS) {
-        rows.extend(join_all(chunk.iter().map(|group| row(&cx, group))).await);
+        rows.extend(join_all(chunk.iter().map(|group| row(&cx, &snapshot, group))).await);
     }
     cx.render("groups/list.html", &View { rows, pager, error })
 }
 
-async fn row<'a>(cx: &Context, group: &'a Group) -> Row<'a> {
+async fn row<'a>(cx: &Context, snapshot: &Snapshot, group: &'a Group) -> Row<'a> {
     let members = match &*group.state {
         "Empty" => Some(0),
         _ => cx.admin().describe_group(&group.name).await.ok().map(|found| found.members.len()),
     };
-    let (partitions, error) = match lag::of_group(cx.client(), &group.name).await {
+    let (partitions, error) = match snapshot.lag(cx.client(), &group.name).await {
         Ok(partitions) => (partitions, None),
         Err(error) => (Vec::new(), Some(error.into())),
     };

@@ -11,7 +11,7 @@ use super::rates::Rates;
 use super::stage::{Head, Kind, Stage, State};
 use crate::apps::api::{self as apps, App};
 use crate::connectors::api::{self as connectors, Listed};
-use crate::groups::lag::{self, Lag};
+use crate::groups::lag::{Lag, Snapshot};
 use crate::ui::segment;
 use crate::{Context, Error, Result};
 
@@ -82,9 +82,9 @@ impl Candidate {
     }
 
     /// Completes the stage. One that the user may not see becomes an empty group, which is not drawn.
-    pub(super) async fn inspect(self, cx: Context) -> Stage {
+    pub(super) async fn inspect(self, cx: Context, snapshot: &Snapshot) -> Stage {
         let Self { mut stage, source } = self;
-        let measured = measure(&cx, &mut stage).await;
+        let measured = measure(&cx, snapshot, &mut stage).await;
         let described = match source {
             Source::Connector(listed) => describe_connector(&cx, &listed, &mut stage).await,
             Source::App(app) => describe_app(&cx, &app, &mut stage).await,
@@ -102,9 +102,9 @@ impl Candidate {
     }
 }
 
-async fn measure(cx: &Context, stage: &mut Stage) -> Result<()> {
+async fn measure(cx: &Context, snapshot: &Snapshot, stage: &mut Stage) -> Result<()> {
     let Some(group) = &stage.group else { return Ok(()) };
-    let partitions = lag::of_group(cx.client(), group).await?;
+    let partitions = snapshot.lag(cx.client(), group).await?;
     let now = Instant::now();
     for partition in &partitions {
         let lag = stage.inputs.entry(partition.log.id.topic.to_string()).or_default();

@@ -71,7 +71,7 @@ async fn step(cx: &Context, topic: &Topic, start: Start) -> Result<Progress> {
     let has_open_transaction = ends
         .iter()
         .any(|(id, end)| offsets.0.get(&id.partition).is_some_and(|range| range.end < *end));
-    let total = query.parse("total")?.unwrap_or(offsets.remaining());
+    let total = query.count("total")?.unwrap_or(offsets.remaining());
     let found = query.parse("found")?.filter(|found| *found < PAGE_SIZE && !is_live).unwrap_or(0);
     let invalid = || Error::invalid("The cursor in the address is invalid.");
     let previous =
@@ -86,7 +86,7 @@ async fn step(cx: &Context, topic: &Topic, start: Start) -> Result<Progress> {
     let (rows, remaining) = if is_live {
         let mut added = cursor.advance(&offsets);
         let rows = step.run(&logs, &mut added).await?;
-        (rows, added.remaining().saturating_add(query.parse("skipped")?.unwrap_or(0)))
+        (rows, added.remaining().saturating_add(query.count("skipped")?.unwrap_or(0)))
     } else if is_deferred {
         (Vec::new(), total)
     } else {

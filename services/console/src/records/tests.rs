@@ -156,3 +156,29 @@ async fn a_trailing_transaction_marker_is_not_lag() {
     assert_eq!(partitions[2].records(), Some(41));
     assert!(partitions[2].seconds() > Some(0));
 }
+
+#[tokio::test]
+async fn groups_that_share_a_partition_have_separate_lag() {
+    let (_broker, client, topic) = cluster().await;
+    let at = |partition: usize, offset| (topic.logs()[partition].id.clone(), offset);
+    client.admin().alter_offsets("a", &[at(0, 100), at(1, 120)]).await.unwrap();
+    client.admin().alter_offsets("b", &[at(1, 3)]).await.unwrap();
+    let snapshot = lag::Snapshot::fetch(&client, &["a", "b", "new"]).await;
+    for (group, records) in [("a", Some(26)), ("b", Some(120)), ("new", None)] {
+        assert_eq!(Lag::total(&snapshot.lag(&client, group).await.unwrap()).records, records);
+    }
+}
+
+#[tokio::test]
+async fn reports_negative_counts_in_the_address() {
+    let (broker, _client, _) = cluster().await;
+    let mut config = ConsoleConfig::new(&broker.bootstrap());
+    config.listen.set_port(0);
+    let console = Console::start(config).await.unwrap();
+    let http = transport::http::plain().build().unwrap();
+    for query in ["text=v&total=-1", "start=live&skipped=-1"] {
+        let url = format!("{}/topics/t/records?{query}", console.url());
+        let page = http.get(url).send().await.unwrap().text().await.unwrap();
+        assert!(page.contains("is not valid for"), "{page}");
+    }
+}

@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use super::{Heading, metadata};
 use crate::brokers::disks::LogDirs;
-use crate::groups::lag::{self, Lag};
+use crate::groups::lag::{Lag, Logs};
 use crate::paging::Pager;
 use crate::{Context, Error, Result, groups};
 
@@ -131,8 +131,10 @@ pub(super) async fn consumers(cx: Context, Path(name): Path<String>) -> Result<R
         }
     }
     let (pager, mut rows) = (cx.listing().page(&mut readers), Vec::new());
+    let committed: Vec<_> = readers.iter().map(|(_, offsets)| offsets).collect();
+    let logs = Logs::fetch(cx.client(), &committed).await?;
     for (group, offsets) in readers {
-        rows.push((group, Lag::total(&lag::measure(cx.client(), &offsets).await?)));
+        rows.push((group, Lag::total(&logs.measure(cx.client(), &offsets).await)));
     }
     cx.render("topics/consumers.html", &ConsumersView { topic, rows, pager, error })
 }
