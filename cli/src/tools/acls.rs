@@ -65,9 +65,11 @@ pub(crate) struct Options {
     operation: Vec<Operation>,
     /// Principal to allow, such as User:alice
     #[arg(long, value_name = "PRINCIPAL", group = "subject")]
+    #[arg(value_parser = parse_principal)]
     allow_principal: Vec<Principal>,
     /// Principal to deny
     #[arg(long, value_name = "PRINCIPAL", group = "subject")]
+    #[arg(value_parser = parse_principal)]
     deny_principal: Vec<Principal>,
     /// Address of the allowed principals
     #[arg(long, value_name = "IP", default_value = WILDCARD)]
@@ -79,6 +81,7 @@ pub(crate) struct Options {
     deny_host: Vec<String>,
     /// List only this principal's ACLs
     #[arg(long, conflicts_with_all = ["add", "remove"])]
+    #[arg(value_parser = parse_principal)]
     principal: Vec<Principal>,
     /// Use the operations that a producer needs
     #[arg(long, requires_all = ["topic", "allow_principal"], conflicts_with_all = NOT_WITH_ROLE)]
@@ -93,6 +96,11 @@ pub(crate) struct Options {
     /// Do not ask for confirmation
     #[arg(long)]
     force: bool,
+}
+
+/// Trims as Kafka does. With a stray space or CR, a Deny or a removal would match no user.
+fn parse_principal(text: &str) -> anyhow::Result<Principal> {
+    Ok(text.trim().parse()?)
 }
 
 fn parse_pattern(text: &str) -> Result<PatternFilter, &'static str> {

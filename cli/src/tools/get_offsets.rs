@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::num::ParseIntError;
-use std::ops::RangeInclusive;
 use std::process::ExitCode;
 
 use anyhow::{Context, ensure};
@@ -12,6 +11,7 @@ use client::OffsetSpec;
 use super::cluster::BrokerOptions;
 use super::pattern::TopicPattern;
 use super::print::{self, outln};
+use super::syntax::parse_range;
 use crate::offsets;
 
 /// Kafka's tool to look up the offsets of partitions
@@ -48,14 +48,6 @@ fn parse_time(text: &str) -> Result<i64, ParseIntError> {
         "latest-tiered" => -5,
         "earliest-pending-upload" => -6,
         _ => text.parse()?,
-    })
-}
-
-fn parse_range(text: &str) -> Result<RangeInclusive<i32>, ParseIntError> {
-    let bound = |text: &str, default: i32| if text.is_empty() { Ok(default) } else { text.parse() };
-    Ok(match text.split_once('-') {
-        Some((start, end)) => bound(start, 0)?..=bound(end, i32::MAX)?.saturating_sub(1),
-        None => bound(text, 0)?..=bound(text, i32::MAX)?,
     })
 }
 

@@ -11,6 +11,7 @@ mod configs;
 mod delete_records;
 mod get_offsets;
 mod groups;
+mod jaas_file;
 mod json_file;
 mod pattern;
 mod print;
@@ -18,6 +19,9 @@ mod quorum;
 mod reassign;
 mod records;
 mod settings;
+mod syntax;
+#[cfg(test)]
+mod syntax_tests;
 mod topics;
 mod usage;
 

@@ -6,14 +6,14 @@ use std::process::ExitCode;
 use anyhow::{Context, ensure};
 use clap::{ArgGroup, Args, Subcommand};
 use client::RaftVoter;
-use protocol::messages::add_raft_voter_request::Listener;
+use protocol::Uuid;
 use protocol::messages::describe_quorum_response::{Node, PartitionData, ReplicaState};
 use protocol::messages::{AddRaftVoterRequest, DescribeQuorumRequest, describe_quorum_request};
-use protocol::{Str, Uuid};
 
 use super::cluster::{CHANGE_TIMEOUT_MS, Cluster, ClusterOptions, address, check};
 use super::print::{self, Width, join, outln};
 use super::settings::Settings;
+use super::syntax::parse_listener;
 use crate::properties;
 
 /// Kafka's tool to describe and change the metadata quorum
@@ -251,16 +251,5 @@ fn new_voter(settings: &mut Settings) -> anyhow::Result<AddRaftVoterRequest> {
             .with_context(|| format!("{} has no valid directory.id", path.display()))?,
         listeners: listeners.collect::<Result<_, _>>()?,
         ..Default::default()
-    })
-}
-
-fn parse_listener(text: &str) -> Option<Listener> {
-    let (name, address) = text.trim().split_once("://")?;
-    let (host, port) = address.rsplit_once(':')?;
-    let host = if host.is_empty() { "localhost" } else { host.trim_matches(['[', ']']) };
-    Some(Listener {
-        name: name.to_uppercase().into(),
-        host: Str::copy(host),
-        port: port.parse().ok()?,
     })
 }

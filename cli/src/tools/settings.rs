@@ -9,7 +9,7 @@ use anyhow::{Context, anyhow, ensure};
 use client::{Client, ClientConfig, ClientSecurity, Properties};
 use connect::runtime::client_settings::InvalidSetting;
 
-use super::print;
+use super::{jaas_file, print};
 use crate::commands::cluster::warn_if_unreachable;
 use crate::properties;
 
@@ -99,6 +99,7 @@ impl Settings {
             *field = self.parse(key)?.unwrap_or(*field);
         }
         config.validate()?;
+        jaas_file::apply(&mut self.values, &std::env::var("KAFKA_OPTS").unwrap_or_default())?;
         let security = ClientSecurity::from_properties(&self.values)?;
         self.values.retain(|key, _| !ClientSecurity::is_key(key));
         let client = Client::with_security(config, security);

@@ -147,3 +147,47 @@ fn warns_about_unknown_reader_and_formatter_properties() {
         assert!(output.status.success() && error.contains("properties: acks"), "{tool}: {error}");
     }
 }
+
+#[cfg(feature = "tools")]
+#[test]
+fn authenticates_with_a_jaas_file_and_denies_a_padded_principal() {
+    let dir = tempfile::tempdir().unwrap();
+    let module = "org.apache.kafka.common.security.plain.PlainLoginModule required";
+    let jaas = format!(
+        "KafkaServer {{ {module} username=admin password=a user_admin=a user_kim=k; }};
+         KafkaClient {{ {module} username=admin password=a; }};"
+    );
+    let server = "node.id=0
+        listeners=SASL_PLAINTEXT://127.0.0.1:0
+        inter.broker.listener.name=SASL_PLAINTEXT
+        sasl.enabled.mechanisms=PLAIN
+        sasl.mechanism.inter.broker.protocol=PLAIN
+        authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+        super.users=User:admin";
+    let admin = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN";
+    let kim = format!("{admin}\nsasl.jaas.config={module} username=kim password=k;");
+    for (name, text) in [("jaas", &*jaas), ("server", server), ("admin", admin), ("kim", &*kim)] {
+        std::fs::write(dir.path().join(name), text).unwrap();
+    }
+    let command = |line: &str| {
+        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_vltava"));
+        command.env("KAFKA_OPTS", "-Xmx1g -Djava.security.auth.login.config=jaas");
+        command.current_dir(&dir).args(line.split(' '));
+        command
+    };
+    let broker = Up::spawn(command("broker --data-dir data --config server"));
+    let ready = broker.wait_for("the broker serves");
+    let address = ready.split(' ').find_map(|word| word.strip_prefix("address=")).unwrap();
+    let run = |user: &str, line: &str| {
+        let line = format!("{line} --bootstrap-server {address} --command-config {user}");
+        let output = command(&line).output().unwrap();
+        [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap())
+    };
+
+    let [out, error] = run("admin", "kafka-acls --add --topic t --deny-principal User:kim\r");
+    assert!(out.contains("(principal=User:kim, "), "{out}{error}");
+    // The property overrides the file, and a failed load test prints no summary.
+    let load = "kafka-producer-perf-test --topic t --num-records 1 --throughput -1 --record-size 1";
+    let [out, error] = run("kim", load);
+    assert!(out.is_empty() && error.contains("AUTHORIZATION_FAILED"), "{out}{error}");
+}

@@ -9,12 +9,12 @@ use std::process::ExitCode;
 
 use anyhow::{Context, ensure};
 use clap::{ArgGroup, Args};
-use client::Properties;
 
 use self::entity::{EntityOptions, Kind};
 use super::cluster::ClusterOptions;
 use super::config_resource::Changes;
 use super::print::outln;
+use super::syntax::parse_configs;
 use crate::properties;
 
 /// Kafka's tool to describe and change configs, quotas and SCRAM credentials
@@ -67,23 +67,6 @@ impl Options {
     }
 }
 
-fn parse_configs(mut text: &str) -> Option<Properties> {
-    let mut configs = Properties::new();
-    while !text.is_empty() {
-        let (key, rest) = text.split_once('=').filter(|(key, _)| !key.contains(','))?;
-        let (value, rest) = match rest.trim().strip_prefix('[') {
-            Some(list) => list.match_indices(']').find_map(|(at, _)| {
-                let rest = list[at + 1..].trim_start();
-                Some((&list[..at], if rest.is_empty() { rest } else { rest.strip_prefix(',')? }))
-            })?,
-            None => rest.split_once(',').unwrap_or((rest, "")),
-        };
-        configs.insert(key.trim().to_owned(), value.trim().to_owned());
-        text = rest;
-    }
-    Some(configs)
-}
-
 pub(super) async fn run(options: &Options) -> anyhow::Result<ExitCode> {
     let parts = &options.entity.0;
     let (first, name) = parts.first().context("specify an --entity-type")?;
@@ -112,30 +95,4 @@ pub(super) async fn run(options: &Options) -> anyhow::Result<ExitCode> {
         outln!("Completed updating config for {} {name}.", first.singular())?;
     }
     Ok(ExitCode::SUCCESS)
-}
-
-#[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-
-    use super::*;
-    use crate::tools::print::join;
-
-    #[test]
-    fn space_after_a_bracket_does_not_merge_values() {
-        let configs = parse_configs("a=[password=x] , b=[password=y]").unwrap();
-        assert_eq!(join(configs.values(), "|"), "password=x|password=y");
-    }
-
-    proptest! {
-        #![proptest_config(crate::tools::seeded())]
-
-        #[test]
-        fn bracketed_values_round_trip(
-            configs in prop::collection::btree_map("[a-z.]{1,5}", "[aé,=:\\[]{0,6}", 0..4)
-        ) {
-            let text = join(configs.iter().map(|(key, value)| format!("{key}=[{value}]")), ",");
-            prop_assert_eq!(parse_configs(&text), Some(configs));
-        }
-    }
 }

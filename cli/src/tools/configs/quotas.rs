@@ -8,11 +8,12 @@ use connect::api::number_text;
 use ring::rand::SystemRandom;
 use security::quota::{Entity, Filter};
 use security::sasl::Mechanism;
-use security::sasl::scram::{DEFAULT_ITERATIONS, ITERATIONS};
+use security::sasl::scram::ITERATIONS;
 
 use super::entity::{Kind, Part};
 use crate::tools::config_resource::Changes;
 use crate::tools::print::{join, outln};
+use crate::tools::syntax::parse_credential;
 
 const MATCH_EXACT: i8 = 0;
 const MATCH_DEFAULT: i8 = 1;
@@ -119,15 +120,4 @@ async fn alter_credentials(admin: &Admin, user: &str, changes: &Changes) -> anyh
         }
     }
     Ok(())
-}
-
-fn parse_credential(text: &str) -> Option<(u32, &str)> {
-    let (iterations, rest) =
-        match text.strip_prefix("iterations=").and_then(|rest| rest.split_once(',')) {
-            None => (DEFAULT_ITERATIONS, text),
-            Some(("-1", rest)) => (DEFAULT_ITERATIONS, rest),
-            Some((count, rest)) => (count.parse().ok()?, rest),
-        };
-    let password = rest.strip_prefix("password=")?;
-    (ITERATIONS.contains(&iterations) && !password.is_empty()).then_some((iterations, password))
 }

@@ -8,6 +8,7 @@ use client::TopicPartition;
 
 use crate::offsets::Offsets;
 use crate::tools::print::join;
+use crate::tools::syntax::parse_offset_line;
 
 /// Kafka's CSV writer quotes longer cells without inspecting them.
 const MAX_UNQUOTED_BYTES: usize = 24;
@@ -27,19 +28,11 @@ pub(super) fn write(groups: &GroupOffsets, with_group: bool) -> String {
 pub(super) fn parse(text: &str, single_group: Option<&String>) -> anyhow::Result<GroupOffsets> {
     let mut groups = GroupOffsets::new();
     for (line, number) in text.lines().zip(1_u64..).filter(|(line, _)| !line.trim().is_empty()) {
-        let (group, id, offset) = parse_line(line, single_group)
+        let (group, topic, partition, offset) = parse_offset_line(line, single_group)
             .with_context(|| format!("line {number} is not [GROUP,]TOPIC,PARTITION,OFFSET"))?;
-        groups.entry(group).or_default().insert(id, offset);
+        groups.entry(group).or_default().insert(TopicPartition::new(topic, partition), offset);
     }
     Ok(groups)
-}
-
-fn parse_line(line: &str, single_group: Option<&String>) -> Option<(String, TopicPartition, i64)> {
-    // Only the group can contain commas.
-    let mut cells = line.rsplitn(4, ',').map(unquote);
-    let (offset, partition) = (cells.next()?.parse().ok()?, cells.next()?.parse().ok()?);
-    let id = TopicPartition::new(cells.next()?, partition);
-    Some((cells.next().or_else(|| single_group.cloned())?, id, offset))
 }
 
 fn quote(cell: &str) -> String {
@@ -48,12 +41,6 @@ fn quote(cell: &str) -> String {
     } else {
         cell.to_owned()
     }
-}
-
-fn unquote(cell: &str) -> String {
-    let cell = cell.trim_ascii();
-    let quoted = cell.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
-    quoted.map_or_else(|| cell.to_owned(), |text| text.replace("\"\"", "\""))
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use tokio::sync::mpsc;
 use super::latency::Statistics;
 use super::{MAX_QUEUED_DELIVERIES, producer_config};
 use crate::tools::cluster::BrokerOptions;
-use crate::tools::print::outln;
+use crate::tools::print::{join, outln};
 
 const DEFAULT_TRANSACTION_MS: u64 = 3000;
 
@@ -208,15 +208,16 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<ExitCode> {
     }
     writer.finish().await?;
     drop(pending);
-    reporter.await??;
+    outln!("{}", reporter.await??)?;
     Ok(ExitCode::SUCCESS)
 }
 
+/// Prints progress and returns the summary, which applies only if every record was sent.
 async fn report(
     mut samples: mpsc::Receiver<(Sample, Delivery)>,
     started: Instant,
     interval: Duration,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<String> {
     let (mut total, mut window, mut steady) =
         (Statistics::new(started), Statistics::new(started), None);
     // Awaiting in order would add a slow partition's latency to the others. The producer's buffer
@@ -237,6 +238,6 @@ async fn report(
         }
     }
     let now = Instant::now();
-    outln!("{}", total.final_report(now, "records"))?;
-    steady.map_or(Ok(()), |steady| outln!("{}", steady.final_report(now, "steady state records")))
+    let steady = steady.map(|steady| steady.final_report(now, "steady state records"));
+    Ok(join(std::iter::once(total.final_report(now, "records")).chain(steady), "\n"))
 }

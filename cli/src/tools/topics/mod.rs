@@ -2,7 +2,6 @@
 
 mod describe;
 
-use std::num::ParseIntError;
 use std::process::ExitCode;
 
 use anyhow::{bail, ensure};
@@ -20,6 +19,7 @@ use protocol::{ErrorCode, Str, Uuid};
 use super::cluster::{BrokerOptions, CHANGE_TIMEOUT_MS, check};
 use super::pattern::TopicPattern;
 use super::print::{self, outln};
+use super::syntax::parse_replicas;
 use crate::properties;
 
 const NOT_CREATE: [&str; 4] = ["list", "describe", "alter", "delete"];
@@ -81,10 +81,6 @@ pub(crate) struct Options {
 }
 
 type Replicas = Vec<i32>;
-
-fn parse_replicas(text: &str) -> Result<Replicas, ParseIntError> {
-    text.split(':').map(|id| id.trim().parse()).collect()
-}
 
 pub(super) async fn run(options: &Options) -> anyhow::Result<ExitCode> {
     ensure!(
