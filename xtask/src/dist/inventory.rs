@@ -1,4 +1,4 @@
-//! Lists the third-party crates in the binary, for the SBOM and the licence file.
+//! Lists the third-party code in the binary, for the SBOM and the licence file.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -10,6 +10,9 @@ use serde_json::{Value, json};
 use super::VERSION;
 use crate::process::{cargo, output};
 use crate::workspace;
+
+/// Pins the npm packages that the console embeds.
+const VENDOR_SCRIPT: &str = include_str!("../../../services/console/vendor/update.sh");
 
 #[derive(Debug, Deserialize)]
 pub(super) struct Inventory {
@@ -44,7 +47,8 @@ impl Inventory {
     /// Returns the image's CycloneDX document. `debian` has one `NAME VERSION` line per package.
     pub(super) fn sbom(&self, image: &str, debian: &str) -> Value {
         let library = |kind: &str, name: &str, version: &str| {
-            let purl = format!("pkg:{kind}/{name}@{}", version.replace('+', "%2B"));
+            let path = name.replace('@', "%40");
+            let purl = format!("pkg:{kind}/{path}@{}", version.replace('+', "%2B"));
             json!({"type": "library", "name": name, "version": version, "purl": purl})
         };
         let crates = self.packages.iter().map(|package| {
@@ -54,6 +58,11 @@ impl Inventory {
             }
             component
         });
+        let npm = VENDOR_SCRIPT.lines().filter_map(|line| {
+            let (name, version) =
+                line.strip_prefix("copy ")?.split(' ').nth(1)?.rsplit_once('@')?;
+            Some(library("npm", name, version))
+        });
         let debian = debian.lines().filter_map(|line| line.split_once(' '));
         let debian = debian.map(|(name, version)| library("deb/debian", name, version));
         json!({
@@ -61,7 +70,7 @@ impl Inventory {
             "specVersion": "1.5",
             "version": 1,
             "metadata": {"component": {"type": "container", "name": image, "version": VERSION}},
-            "components": crates.chain(debian).collect::<Vec<_>>(),
+            "components": crates.chain(npm).chain(debian).collect::<Vec<_>>(),
         })
     }
 
@@ -94,5 +103,19 @@ impl Inventory {
             .iter()
             .map(|(text, names)| format!("==== {}\n\n{text}\n\n", names.join(", ")))
             .collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sbom_lists_every_vendored_library() {
+        let sbom = Inventory { packages: Vec::new() }.sbom("image", "").to_string();
+        let vendor = workspace::root().join("services/console/vendor").read_dir().unwrap();
+        let libraries = vendor.filter(|entry| entry.as_ref().unwrap().path().is_dir());
+        assert_eq!(sbom.matches("pkg:npm/").count(), libraries.count());
+        assert!(sbom.contains("pkg:npm/%40dagrejs/dagre@"), "{sbom}");
     }
 }
