@@ -11,6 +11,8 @@ test("shows lag over time, and links to the unread records", async ({ page, pipe
   const chart = page.getByRole("img", { name: "Lag in records" });
   await expect.poll(async () => JSON.parse((await chart.getAttribute("data-chart"))!).times.length).toBeGreaterThan(1);
   await audit(page, "group");
+  // The charts span a minute.
+  if (process.env.UPDATE_SCREENSHOTS) await page.waitForTimeout(50_000);
   await screenshot(page, "console-group");
   const committed = page.getByTitle("Show the unread records").first();
   const offset = await committed.innerText();
