@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use crds::cluster::resource::Cluster;
+use crds::topic::CLUSTER_TOPICS;
 use crds::user::resource::User;
 use crds::{Reason, Topic};
 use kube::ResourceExt as _;
@@ -52,6 +53,7 @@ impl Grant {
         let (mut internal_topics, mut home_topics): (BTreeSet<String>, BTreeSet<String>) =
             brokers.topics().await?.into_iter().partition(|topic| internal.owner(topic).is_some());
         internal_topics.extend(internal.names().cloned());
+        internal_topics.extend(CLUSTER_TOPICS.map(|(name, _)| name.to_owned()));
         home_topics.retain(|topic| topic.starts_with(&prefix));
         if !home_topics.is_empty() {
             let declared = read_declared_topics(ctx, &home, &name).await?;

@@ -128,7 +128,9 @@ async fn guest_gets_neither_administration_nor_internal_topics() {
     };
     assert_eq!(Vec::from_iter(acls.iter().filter(is_administrative)), ["Allow All apps.a"]);
     assert!(acls.contains(&"Allow Write *".to_owned()));
-    assert!(INTERNAL.iter().all(|topic| acls.contains(&format!("Deny All {topic}"))), "{acls:?}");
+    for topic in INTERNAL.iter().chain(&["__consumer_offsets", "__transaction_state"]) {
+        assert!(acls.contains(&format!("Deny All {topic}")), "{topic}: {acls:?}");
+    }
 }
 
 #[tokio::test]
