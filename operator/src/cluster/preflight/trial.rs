@@ -16,6 +16,7 @@ use crate::context::Context;
 use crate::drive::Reconciled as _;
 use crate::hash;
 use crate::labels::SPEC_HASH;
+use crate::ownership::owner_of;
 use crate::verdict::Verdict;
 use crate::workload::{
     self, PodState, Quantities, is_unplaced, pod_state, same_resources, thousandths,
@@ -63,9 +64,13 @@ pub(crate) async fn clean_up(
 ) -> Result<(), ApiFailure> {
     let name = names::trial(&wanted.name);
     let found = api::get::<Pod>(&ctx.client, &wanted.namespace, &name).await?;
-    let Some(pod) = found.filter(|pod| wanted.as_owner().owns(pod)) else { return Ok(()) };
+    let Some(pod) = found else { return Ok(()) };
+    // A restore removes the owner reference, and the pod has no labels by which to adopt it.
+    if owner_of(&pod.metadata).is_none() && pod.annotations().contains_key(SPEC_HASH) {
+        return api::delete(&ctx.client, &pod).await;
+    }
     let is_same = |next: Pod| next.annotations().get(SPEC_HASH) == pod.annotations().get(SPEC_HASH);
-    if desired(ctx, wanted, live).is_some_and(is_same) {
+    if !wanted.as_owner().owns(&pod) || desired(ctx, wanted, live).is_some_and(is_same) {
         Ok(())
     } else {
         api::delete(&ctx.client, &pod).await

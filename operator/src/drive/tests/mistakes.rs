@@ -78,6 +78,18 @@ async fn only_broker_keeps_running_until_its_next_image_has_run() {
 }
 
 #[tokio::test]
+async fn replaces_restored_trial_pod() {
+    let (api, ctx) = single_broker().await;
+    change(&api, "/spec", json!({"image": "vltava:2"}));
+    for _ in 0..2 {
+        pass(&api, &ctx).await;
+    }
+    edit(&api, TRIAL, |pod| pod["metadata"]["ownerReferences"] = json!([]));
+    assert_eq!(stalled(&pass(&api, &ctx).await), None);
+    assert_eq!(api.get(TRIAL).unwrap()["metadata"]["ownerReferences"][0]["name"], "demo");
+}
+
+#[tokio::test]
 async fn only_broker_keeps_running_while_no_node_has_its_next_requests() {
     let (api, ctx) = single_broker().await;
     edit(&api, "/api/v1/namespaces/shop/pods/demo-0-0", |pod| {
