@@ -11,7 +11,6 @@ mod app_library;
 mod args;
 mod commands;
 mod connect_topics;
-mod console;
 mod format;
 mod input;
 #[cfg(feature = "kubernetes")]
@@ -24,6 +23,7 @@ mod plugins;
 mod properties;
 mod rack;
 mod record_filter;
+mod terminal;
 #[cfg(feature = "tools")]
 mod tools;
 mod up;
@@ -53,7 +53,7 @@ fn main() -> ExitCode {
         Some(tool) => tools::parse(tool, arguments),
         #[cfg(not(feature = "tools"))]
         Some(_) => {
-            console::Console::new().error(plugins::NO_TOOLS);
+            terminal::Terminal::new().error(plugins::NO_TOOLS);
             return ExitCode::FAILURE;
         }
         None => args::parse(arguments),
@@ -67,23 +67,23 @@ fn main() -> ExitCode {
         }
         Err(error) => error.exit(),
     };
-    let console = console::Console::new();
-    logging::init(&cli.logging, cli.command.default_log_level(), &console);
+    let terminal = terminal::Terminal::new();
+    logging::init(&cli.logging, cli.command.default_log_level(), &terminal);
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
-            console.error(&format!("cannot start worker threads: {error}"));
+            terminal.error(&format!("cannot start worker threads: {error}"));
             return ExitCode::FAILURE;
         }
     };
-    let result = runtime.block_on(commands::run(cli.command, &console));
+    let result = runtime.block_on(commands::run(cli.command, &terminal));
     // A thread that reads a terminal cannot be interrupted; waiting for it would hang the exit.
     runtime.shutdown_background();
     match result {
         Ok(code) => code,
         Err(error) if output::is_closed_pipe(&error) => ExitCode::SUCCESS,
         Err(error) => {
-            console.error(&format!("{error:#}"));
+            terminal.error(&format!("{error:#}"));
             ExitCode::FAILURE
         }
     }

@@ -9,8 +9,8 @@ use anyhow::Context;
 use clap::{Args, Subcommand};
 
 use super::cluster::ClusterArgs;
-use crate::console::Console;
 use crate::output;
+use crate::terminal::Terminal;
 use crate::up::apps::{self, Apps, DesiredApp};
 use crate::visible;
 
@@ -63,7 +63,7 @@ enum AppCommand {
     },
 }
 
-pub(crate) async fn run(args: AppArgs, console: &Console) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(args: AppArgs, terminal: &Terminal) -> anyhow::Result<ExitCode> {
     let (files, with_tests) = match args.command {
         AppCommand::Test { files } => (files, true),
         AppCommand::Check { files } => (files, false),
@@ -74,7 +74,7 @@ pub(crate) async fn run(args: AppArgs, console: &Console) -> anyhow::Result<Exit
     };
     let Apps { apps, refusals, in_images } = apps::read(files);
     for refusal in &refusals {
-        console.error(refusal);
+        terminal.error(refusal);
     }
     if apps.is_empty() && refusals.is_empty() && in_images.is_empty() {
         anyhow::bail!("there is no StreamsApp in these files");
@@ -91,7 +91,7 @@ pub(crate) async fn run(args: AppArgs, console: &Console) -> anyhow::Result<Exit
         }
         let problems = ::streams::app::check_app(&app.spec, &crate::plugins::APP_FORMATS);
         for problem in &problems {
-            console.error(&format!("{}: {}", app.place(&problem.path), problem.message));
+            terminal.error(&format!("{}: {}", app.place(&problem.path), problem.message));
             well = false;
         }
         if problems.is_empty() {

@@ -29,16 +29,16 @@ pub(crate) mod verify;
 use std::process::ExitCode;
 
 use crate::args::Command;
-use crate::console::Console;
+use crate::terminal::Terminal;
 
 /// Runs the command.
 ///
 /// # Errors
 /// If the command fails. The process prints the error and exits with code 1.
-pub(crate) async fn run(command: Command, console: &Console) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(command: Command, terminal: &Terminal) -> anyhow::Result<ExitCode> {
     match command {
         Command::Init(args) => init::run(&args),
-        Command::Up(args) => up::run(args, console).await,
+        Command::Up(args) => up::run(args, terminal).await,
         Command::Console(args) => console::run(args).await,
         Command::Plan(args) => plan::run(args).await,
         Command::Topic(args) => topic::run(args).await,
@@ -46,7 +46,7 @@ pub(crate) async fn run(command: Command, console: &Console) -> anyhow::Result<E
         Command::Consume(args) => consume::run(args).await,
         Command::Group(args) => group::run(args).await,
         Command::Verify(args) => verify::run(args).await,
-        Command::App(args) => app::run(args, console).await,
+        Command::App(args) => app::run(args, terminal).await,
         Command::Broker(args) => broker::run(args).await,
         Command::Connect(args) => connect::run(args).await,
         Command::ConnectStandalone(args) => connect_standalone::run(args).await,

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use clap::Args;
 
-use crate::console::Console;
+use crate::terminal::Terminal;
 use crate::up::{self, UpConfig};
 
 pub(super) const DEFAULT_DATA_DIR: &str = "./vltava-data";
@@ -79,7 +79,7 @@ pub(crate) struct UpArgs {
     admin_port: Option<u16>,
 }
 
-pub(crate) async fn run(args: UpArgs, console: &Console) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(args: UpArgs, terminal: &Terminal) -> anyhow::Result<ExitCode> {
     let config = UpConfig {
         files: args.files,
         data_dir: (!args.ephemeral).then_some(args.data_dir),
@@ -95,5 +95,5 @@ pub(crate) async fn run(args: UpArgs, console: &Console) -> anyhow::Result<ExitC
         query_port: args.query_port,
         admin_port: args.admin_port,
     };
-    up::run(config, console).await
+    up::run(config, terminal).await
 }

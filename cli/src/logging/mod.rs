@@ -1,4 +1,4 @@
-//! Logs go to standard error through the [`Console`], so they do not corrupt the display of `up`.
+//! Logs go to standard error through the [`Terminal`], so they do not corrupt the display of `up`.
 
 mod json;
 mod levels;
@@ -9,15 +9,15 @@ use tracing_subscriber::EnvFilter;
 use tracing_subscriber::fmt::MakeWriter;
 
 use crate::args::{LogFormat, LoggingArgs};
-use crate::console::Console;
+use crate::terminal::Terminal;
 
 /// Initializes logging from RUST_LOG, falling back to `default_level`.
-pub(crate) fn init(args: &LoggingArgs, default_level: &str, console: &Console) {
+pub(crate) fn init(args: &LoggingArgs, default_level: &str, terminal: &Terminal) {
     let filter =
         EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(default_level));
     let directives = filter.to_string();
     let builder =
-        tracing_subscriber::fmt().with_env_filter(filter).with_writer(Lines(console.clone()));
+        tracing_subscriber::fmt().with_env_filter(filter).with_writer(Lines(terminal.clone()));
     match args.log_format {
         LogFormat::Text => {
             let builder = builder.with_ansi(io::stderr().is_terminal()).with_filter_reloading();
@@ -34,20 +34,20 @@ pub(crate) fn init(args: &LoggingArgs, default_level: &str, console: &Console) {
 
 /// Creates one [`Line`] per event.
 #[derive(Debug, Clone)]
-struct Lines(Console);
+struct Lines(Terminal);
 
 impl<'a> MakeWriter<'a> for Lines {
     type Writer = Line;
 
     fn make_writer(&'a self) -> Line {
-        Line { console: self.0.clone(), text: Vec::new() }
+        Line { terminal: self.0.clone(), text: Vec::new() }
     }
 }
 
-/// Buffers one event and writes it to the console atomically.
+/// Buffers one event and writes it to the terminal atomically.
 #[derive(Debug)]
 struct Line {
-    console: Console,
+    terminal: Terminal,
     text: Vec<u8>,
 }
 
@@ -64,6 +64,6 @@ impl Write for Line {
 
 impl Drop for Line {
     fn drop(&mut self) {
-        self.console.log(String::from_utf8_lossy(&self.text).trim_end());
+        self.terminal.log(String::from_utf8_lossy(&self.text).trim_end());
     }
 }

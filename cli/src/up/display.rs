@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::object::ObjectKey;
 use super::status::{State, Status};
-use crate::console::Console;
+use crate::terminal::Terminal;
 use crate::visible;
 
 const BOLD: &str = "\x1b[1m";
@@ -19,7 +19,7 @@ const LONG_LIST: usize = 20;
 /// Tracks previous output so that only changes are printed.
 #[derive(Debug)]
 pub(crate) struct Display {
-    console: Console,
+    terminal: Terminal,
     header: String,
     shown: BTreeMap<ObjectKey, Status>,
     refused: BTreeSet<String>,
@@ -28,9 +28,9 @@ pub(crate) struct Display {
 }
 
 impl Display {
-    pub(crate) fn new(console: Console) -> Self {
+    pub(crate) fn new(terminal: Terminal) -> Self {
         Self {
-            console,
+            terminal,
             header: String::new(),
             shown: BTreeMap::new(),
             refused: BTreeSet::new(),
@@ -43,7 +43,7 @@ impl Display {
     pub(crate) fn platform(&mut self, kafka: &str, connect: &str, data: &str) {
         let header = format!("Kafka {kafka}   Connect {connect}   data in {data}");
         if header != self.header {
-            self.console.line(&header);
+            self.terminal.line(&header);
             self.header = header;
         }
     }
@@ -56,21 +56,21 @@ impl Display {
     /// Prints a note once.
     pub(crate) fn note(&mut self, text: &str) {
         if self.noted.insert(text.to_owned()) {
-            self.console.line(text);
+            self.terminal.line(text);
         }
     }
 
     /// Reports the removal of an object, even if it was never displayed.
     pub(crate) fn report_removal(&mut self, key: &ObjectKey) {
         self.shown.remove(key);
-        self.console.line(&format!("{key} removed"));
+        self.terminal.line(&format!("{key} removed"));
     }
 
     /// Prints each error of an unidentified document once.
     pub(crate) fn refuse(&mut self, refusals: impl IntoIterator<Item = String>) {
         let now: BTreeSet<String> = refusals.into_iter().collect();
         for refusal in now.difference(&self.refused) {
-            self.console.error(refusal);
+            self.terminal.error(refusal);
         }
         self.refused = now;
     }
@@ -86,28 +86,28 @@ impl Display {
             let before = self.shown.get(key);
             match &status.state {
                 State::Stalled(refusal) if before.map(|b| &b.state) != Some(&status.state) => {
-                    self.console.error(&refusal.to_string());
+                    self.terminal.error(&refusal.to_string());
                 }
                 _ => {}
             }
-            if !self.console.is_terminal() && is_news(before, status) {
-                self.console.line(&plain(key, status));
+            if !self.terminal.is_interactive() && is_news(before, status) {
+                self.terminal.line(&plain(key, status));
             }
         }
         for key in removed(&mut self.shown, statuses, may_describe) {
-            if !self.console.is_terminal() {
-                self.console.line(&format!("{key} removed"));
+            if !self.terminal.is_interactive() {
+                self.terminal.line(&format!("{key} removed"));
             }
         }
-        self.console.show(table(&self.shown));
+        self.terminal.show(table(&self.shown));
         self.report_all_ready();
     }
 
     fn report_all_ready(&mut self) {
         let statuses = &self.shown;
         let all_ready = !statuses.is_empty() && statuses.values().all(Status::is_ready);
-        if all_ready && !self.all_ready && !self.console.is_terminal() {
-            self.console.line(&format!(
+        if all_ready && !self.all_ready && !self.terminal.is_interactive() {
+            self.terminal.line(&format!(
                 "all {} ready",
                 super::status::count(statuses.len() as u64, "object")
             ));
@@ -117,13 +117,13 @@ impl Display {
 
     /// Prints the final message below the table.
     pub(crate) fn finish(&mut self, text: &str) {
-        if !self.console.is_terminal() {
+        if !self.terminal.is_interactive() {
             for (key, status) in &self.shown {
-                self.console.line(&plain(key, status));
+                self.terminal.line(&plain(key, status));
             }
         }
-        self.console.release();
-        self.console.line(text);
+        self.terminal.release();
+        self.terminal.line(text);
     }
 }
 

@@ -77,8 +77,8 @@ use self::lock::Lock;
 use self::memory::Memory;
 use self::platform::Site;
 use self::web_console::WebConsole;
-use crate::console::Console;
 use crate::shutdown;
+use crate::terminal::Terminal;
 
 #[derive(Debug)]
 pub(crate) struct UpConfig {
@@ -102,7 +102,7 @@ pub(crate) struct UpConfig {
 ///
 /// # Errors
 /// If the platform fails to start or fails while running.
-pub(crate) async fn run(config: UpConfig, console: &Console) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result<ExitCode> {
     let stop = shutdown::on_signal().context("cannot listen to signals")?;
     let temporary = match config.data_dir {
         Some(_) => None,
@@ -166,7 +166,7 @@ pub(crate) async fn run(config: UpConfig, console: &Console) -> anyhow::Result<E
         }
     };
     moved::copy_offsets(&platform, &desired, &memory).await;
-    let mut display = Display::new(console.clone());
+    let mut display = Display::new(terminal.clone());
     display.platform(
         &platform.running.broker_address,
         &platform.running.connect_url,

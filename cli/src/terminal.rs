@@ -10,9 +10,9 @@ use crate::visible;
 const DEFAULT_COLUMNS: usize = 100;
 const DEFAULT_ROWS: usize = 24;
 
-/// Handle to the console; clones share it.
+/// Handle to the terminal; clones share it.
 #[derive(Debug, Clone)]
-pub(crate) struct Console {
+pub(crate) struct Terminal {
     inner: Arc<Mutex<Inner>>,
     terminal: bool,
 }
@@ -24,7 +24,7 @@ struct Inner {
     live: Vec<String>,
 }
 
-impl Console {
+impl Terminal {
     pub(crate) fn new() -> Self {
         let terminal = io::stderr().is_terminal()
             && std::env::var_os("TERM").is_none_or(|term| term != "dumb");
@@ -32,7 +32,7 @@ impl Console {
     }
 
     /// Returns whether standard error is a terminal.
-    pub(crate) fn is_terminal(&self) -> bool {
+    pub(crate) fn is_interactive(&self) -> bool {
         self.terminal
     }
 
