@@ -196,6 +196,16 @@ fn regrouping_counts_each_window_once() {
 }
 
 #[test]
+fn suppressed_update_replaces_the_last_emitted_row() {
+    let sum = "reduce: {add: agg + value, subtract: agg - value}";
+    let suppress = "suppress: {untilTimeLimit: 10ms}";
+    let steps = ["groupByKey: {}", "count: {}", suppress, "groupBy: {key: key}", sum];
+    let mut driver = drive(&app("sources", &steps));
+    pipe(&mut driver, &["k=1@0", "k=1@1", "k=1@10", "k=1@11", "k=1@21"]);
+    assert_eq!(written(&driver, "out"), ["k=3@10", "k=5@21"]);
+}
+
+#[test]
 fn check_reports_integer_aggregate_of_json_numbers() {
     for (init, add, problems) in [
         ("0", "agg + value.n", 1),

@@ -84,7 +84,21 @@ impl Graph {
 
     fn allows(&self, Step { op, from }: &Step) -> bool {
         let flow = |operand: usize| &self.flows[from[operand]];
+        let is_suppressed =
+            |flow: &Flow| flow.shape != Shape::Stream && !flow.suppressions.is_empty();
         match *op {
+            // These use the old row. After a suppression, Kafka's is one that was never forwarded.
+            Op::Filter
+            | Op::FilterNot
+            | Op::AggregateTable { .. }
+            | Op::JoinTables { .. }
+            | Op::JoinByForeignKey { .. }
+            | Op::SuppressUntilTimeLimit { .. }
+            | Op::SuppressUntilWindowCloses
+                if (0..from.len()).any(|operand| is_suppressed(flow(operand))) =>
+            {
+                false
+            }
             // Kafka loses final results that its store no longer retains, so it is given a store
             // that retains everything. That changes nothing else only if no record is late.
             Op::Aggregate { windows, on_close: true, .. } => {
@@ -95,9 +109,7 @@ impl Graph {
                 !flow(0).is_versioned && (max_bytes.is_none() || flow(0).is_direct())
             }
             // While Kafka forwards a suppressed update, lookups still find the row before it.
-            Op::JoinTable { .. } | Op::JoinTables { .. } | Op::JoinByForeignKey { .. }
-                if !flow(0).suppressions.is_disjoint(&flow(1).suppressions) =>
-            {
+            Op::JoinTable { .. } if !flow(0).suppressions.is_disjoint(&flow(1).suppressions) => {
                 false
             }
             // Kafka joins twice, with wrong old rows, if one record changes both sides.

@@ -164,7 +164,8 @@ fn read(
     Ok(Record {
         key: settings.key.read(Some(key))?,
         value: settings.value.read(held.value.as_ref())?,
-        old: settings.value.read(held.old.as_ref())?,
+        // Later steps never saw the updates that were replaced in the buffer.
+        old: settings.value.read(held.prior.as_ref())?,
         timestamp_ms,
         headers: held.headers.clone(),
     })
