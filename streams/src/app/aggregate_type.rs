@@ -34,8 +34,7 @@ impl StepCompiler<'_, '_> {
                         "`{source}` can have a fraction, which fails the record because the aggregate is int: \
                          begin with 0.0 or decimal(0), or convert whole numbers with int(…)"
                     );
-                    let warning = Diagnostic::new(self.path("init"), message);
-                    self.compiler.warnings.push(warning);
+                    self.warn("init", message);
                 }
                 _ if wide == Type::Dyn || self.compiler.types_aggregates_by_init => {}
                 _ => {

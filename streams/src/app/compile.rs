@@ -21,7 +21,7 @@ pub fn compile_app_with(
 }
 
 /// Returns the errors of [`compile_app_with`]. For an app that compiles, returns the ambiguous
-/// types and formats that can make its records fail.
+/// types and formats that can make its records fail, and the joins that can lose results.
 pub fn check_app(spec: &AppSpec, formats: &dyn SchemaFormats) -> Vec<Diagnostic> {
     match aggregate_type::build_compatible(spec, Schemas { formats, for_tests: false }) {
         Ok((app, ambiguous)) => [app.warnings, ambiguous].concat(),

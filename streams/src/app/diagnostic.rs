@@ -1,5 +1,6 @@
 //! Diagnostics for declarative apps.
 
+use super::StepCompiler;
 use crate::cel::Problem;
 use std::fmt;
 
@@ -33,5 +34,13 @@ impl fmt::Display for Diagnostic {
             return write!(f, "{}: {}", self.path, self.message);
         }
         write!(f, "{} ({}:{}): {}", self.path, self.line, self.column, self.message)
+    }
+}
+
+impl StepCompiler<'_, '_> {
+    /// Reports a problem that fails the check, but does not stop the app.
+    pub(crate) fn warn(&mut self, field: &str, message: impl Into<String>) {
+        let warning = Diagnostic::new(self.path(field), message);
+        self.compiler.warnings.push(warning);
     }
 }

@@ -229,3 +229,25 @@ fn new_sliding_window_replaces_no_row() {
     pipe(&mut driver, &["k=1@20", "k=1@21"]);
     assert_eq!(written(&driver, "out"), ["k=1@20", "k=2@21", "k=3@21"]);
 }
+
+#[test]
+fn check_reports_join_of_delayed_windows() {
+    let suppress = ", {name: s, suppress: {untilWindowCloses: true}}";
+    for (emit, last, with, problems) in [
+        ("onWindowUpdate", "", "b", 0),
+        ("onWindowUpdate", suppress, "b", 1),
+        ("onWindowClose", "", "b", 1),
+        ("onWindowClose", "", "a", 0),
+    ] {
+        let app = spec(&format!(
+            "sources: [{{name: in, topic: in}}]
+pipelines:
+- {{name: g, from: in, steps: [{{name: k, groupByKey: {{}}}}, {{name: w, windowedBy: {{tumbling: 1m, emit: {emit}}}}}]}}
+- {{name: a, from: g, steps: [{{name: c, count: {{}}}}{last}]}}
+- {{name: b, from: g, steps: [{{name: d, count: {{}}}}], to: {{topic: counts}}}}
+- {{name: p, from: a, steps: [{{name: j, join: {{with: {with}, value: left}}}}], to: {{topic: out}}}}"
+        ));
+        compile_app(&app).unwrap();
+        assert_eq!(check_app(&app, &NO_SCHEMA_FORMATS).len(), problems, "{emit}{last} {with}");
+    }
+}

@@ -130,6 +130,14 @@ impl GraphBuilder {
             .any(|node| has_deferred || self.nodes[node.0].stores.iter().any(is_viewed))
     }
 
+    /// Returns the stores in a table's view whose rows `suppress` or `onWindowClose` emits later.
+    pub(crate) fn delayed_stores(&self, table: NodeId) -> BTreeSet<String> {
+        let Some(view) = self.view_of(table) else { return BTreeSet::new() };
+        let queues = self.stores.iter().filter(|store| store.is_time_queue);
+        let owners = queues.filter_map(|queue| queue.name.as_str().strip_suffix("-by-time"));
+        owners.filter(|owner| view.stores().any(|name| name == *owner)).map(str::to_owned).collect()
+    }
+
     pub(crate) fn set_deferred(&mut self, node: NodeId) {
         self.details[node.0].is_deferred = true;
     }

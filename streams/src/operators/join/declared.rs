@@ -1,6 +1,6 @@
 //! `join`, `leftJoin` and `outerJoin` in YAML. The shapes of the two sides decide which join it is.
 
-use super::checks::is_key_changed;
+use super::checks::{is_key_changed, warn_of_delayed_windows};
 use super::{
     JoinFn, JoinWindows, Joiner, Kind, Operand, foreign_key, grace, stream_table, streams, tables,
 };
@@ -136,6 +136,7 @@ impl Declared<'_> {
             return Some(Flow { node, shape: Shape::Table, value, ..left });
         }
         let left = self.with_common_key(step, left, right)?;
+        warn_of_delayed_windows(step, &left, right);
         if !self.materialized {
             let node = tables::add(step.graph(), name, sides, joiner);
             return Some(Flow { node, shape: Shape::Table, value, ..left });
