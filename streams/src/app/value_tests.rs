@@ -58,6 +58,16 @@ fn numbers_and_decimals_survive_every_kind_of_state() {
 }
 
 #[test]
+fn record_whose_deadline_has_passed_is_late() {
+    for step in ["deduplicate: {within: 10ms}", "timer: {after: 10ms}"] {
+        let mut driver = drive(&(app("sources", &[step]) + "processing: {lateRecordTopic: late}"));
+        pipe(&mut driver, &["a=1@100", "b=2@91", "c=3@90"]);
+        let late = written(&driver, "late");
+        assert!(matches!(&late[..], [only] if only.starts_with("c=3@")), "{step}: {late:?}");
+    }
+}
+
+#[test]
 fn equal_numbers_are_one_key() {
     for key in ["groupBy: {key: value}", "groupBy: {key: string(value)}"] {
         let counts = results(&[key, "count: {}"], &["12.5", "12.50", "1.25e1"]);

@@ -62,6 +62,11 @@ impl Deadlines {
         // The largest row goes first, so that nothing has changed if it is rejected.
         if let Some(deadline_ms) = deadline_ms {
             self.queue.put(context, (deadline_ms, &id), payload, timestamp_ms)?;
+            // The entry expires before a duplicate or a cancellation can find it.
+            let now_ms = self.observed.and_then(|observed| context.load(observed));
+            if now_ms.is_some_and(|now_ms| deadline_ms <= now_ms) {
+                context.report_late();
+            }
         }
         if earlier_ms == deadline_ms {
             return Ok(());

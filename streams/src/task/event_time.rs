@@ -232,7 +232,8 @@ impl Task {
         self.event_time.counts.late += 1;
         if !std::mem::replace(&mut self.event_time.has_logged_late, true) {
             tracing::warn!(task = %self.id, %step, %topic, partition, offset,
-                "a record is late; increase the step's grace period to include such records");
+                "a record is late; increase the step's grace period, or filter out earlier records \
+                 whose timestamps are too far ahead");
         }
         let Some(late_topic) = self.event_time.late_topic.clone() else { return };
         headers.retain(|(name, _)| *name != ORIGIN_HEADER && *name != WATERMARK_HEADER);
