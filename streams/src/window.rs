@@ -30,7 +30,16 @@ impl Window {
     /// The parts of a windowed key; `None` for any other value.
     pub fn split_key(windowed: &Value) -> Option<(&Value, Window)> {
         let Value::Map(map) = windowed else { return None };
-        match (map.get(KEY)?, map.get(START)?, map.get(END)?) {
+        let (mut key, mut start, mut end) = (None, None, None);
+        for (name, value) in map.iter() {
+            match name.as_str() {
+                KEY => key = Some(value),
+                START => start = Some(value),
+                END => end = Some(value),
+                _ => {}
+            }
+        }
+        match (key?, start?, end?) {
             (key, &Value::Int(start_ms), &Value::Int(end_ms)) => {
                 Some((key, Window { start_ms, end_ms }))
             }
@@ -48,6 +57,25 @@ impl Window {
 
     pub(crate) fn key_type() -> Type {
         Type::map(Type::Dyn)
+    }
+}
+
+/// Builds windowed keys, reusing the last key's map if it is no longer shared.
+#[derive(Debug, Default)]
+pub(crate) struct WindowedKeys(Value);
+
+impl WindowedKeys {
+    pub(crate) fn build(&mut self, window: Window, key: Value) -> Value {
+        if let Value::Map(map) = &mut self.0
+            && let Some(mut fields) = Arc::get_mut(map).map(Map::values_mut)
+            && let (Some(end), Some(own), Some(start)) =
+                (fields.next(), fields.next(), fields.next())
+        {
+            (*end, *own, *start) = (window.end_ms.into(), key, window.start_ms.into());
+        } else {
+            self.0 = window.with_key(key);
+        }
+        self.0.clone()
     }
 }
 

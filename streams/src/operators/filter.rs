@@ -1,19 +1,14 @@
 //! `filter`: keeps the records or rows for which a condition holds.
 
 use crate::app::{Flow, Operator, StepCompiler};
-use crate::processor::{Predicate, ProcessError, ValueFn, supply, with_value};
+use crate::processor::{Predicate, ProcessError, ValueFn, in_place, supply, with_value};
 use crate::topology::Supplier;
 use crate::{Datum, KStream, KTable, Value};
 use app_spec::operations::Filter;
 use std::sync::Arc;
 
 fn filter_stream(holds: Predicate) -> Supplier {
-    supply(move |context, record| {
-        if holds(&record, context.origin())? {
-            context.forward(record);
-        }
-        Ok(())
-    })
+    in_place(move |context, record| holds(record, context.origin()))
 }
 
 /// Emits a tombstone for a row that stops passing. A row that already failed emits nothing, except

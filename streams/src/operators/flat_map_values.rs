@@ -1,20 +1,21 @@
 //! `flatMapValues`: transforms each record into zero or more values.
 
 use crate::app::{Flow, Operator, StepCompiler, expressions};
-use crate::processor::{ValuesFn, supply};
+use crate::processor::{Forwarded, ValuesFn, supply};
 use crate::record::Record;
 use crate::topology::Supplier;
-use crate::{Datum, KStream, Type, Value};
+use crate::{Datum, KStream, Type};
 use app_spec::operations::FlatMapValues;
 use std::sync::Arc;
 
 fn flat_map_values(f: ValuesFn) -> Supplier {
-    supply(move |context, mut record| {
+    supply(move |context, record| {
         let values = f(&record, context.origin())?;
-        record.value = Value::Null;
-        for value in values {
-            context.forward(Record { value, ..record.clone() });
-        }
+        context.out.extend(values.into_iter().map(|value| {
+            let (key, old, headers) =
+                (record.key.clone(), record.old.clone(), record.headers.clone());
+            Forwarded::new(Record { key, value, old, timestamp_ms: record.timestamp_ms, headers })
+        }));
         Ok(())
     })
 }

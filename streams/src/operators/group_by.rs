@@ -3,7 +3,7 @@
 use super::map::{map, pair_fn, pair_of};
 use super::{StreamGroups, TableGroups};
 use crate::app::{Flow, Operator, Shape, StepCompiler};
-use crate::processor::{PairFn, ProcessError, TableView, supply, with_value};
+use crate::processor::{PairFn, ProcessError, TableView, in_place};
 use crate::record::Record;
 use crate::topology::{GraphBuilder, NodeId, Supplier};
 use crate::{
@@ -16,41 +16,40 @@ use std::sync::Arc;
 /// precedes the addition, or they are combined if the group is unchanged. The node uses the stores
 /// of `versioned`.
 fn regroup(f: PairFn, serde: Serde, versioned: Option<TableView>) -> Supplier {
-    supply(move |context, record| {
+    in_place(move |context, record| {
         if let Some(table) = &versioned
-            && table.is_out_of_order(context, 0, &record)?
+            && table.is_out_of_order(context, 0, record)?
         {
-            return Ok(());
+            return Ok(false);
         }
-        let group = |row: &Value| -> Result<Option<(Value, Value)>, ProcessError> {
-            if row.is_null() {
+        let group = |row: &Record| -> Result<Option<(Value, Value)>, ProcessError> {
+            if row.value.is_null() {
                 return Ok(None);
             }
-            let (key, value) = f(&with_value(&record, row), context.origin())?;
+            let (key, value) = f(row, context.origin())?;
             // Old and new rows share a record, so one that cannot be written would lose the other.
             if serde == Serde::Json {
                 json::check_scalars(&value).map_err(|e| ProcessError::Record(e.to_string()))?;
             }
             Ok((!key.is_null() && !value.is_null()).then_some((key, value)))
         };
-        let change =
-            |key: Value, old: Value, value: Value| Record { key, value, old, ..record.clone() };
         // A failed row is in no group. The old row's error was already reported.
-        let (old, new) = (group(&record.old).unwrap_or_default(), group(&record.value));
-        match (old, context.or_fail(new)?.flatten()) {
-            (Some((old_key, old)), Some((key, value))) if old_key == key => {
-                context.forward(change(key, old, value));
-            }
-            (old, new) => {
+        let new_row = std::mem::replace(&mut record.value, std::mem::take(&mut record.old));
+        let old = group(record).unwrap_or_default();
+        record.value = new_row;
+        let new = group(record);
+        (record.key, record.old, record.value) = match (old, context.or_fail(new)?.flatten()) {
+            (None, None) => return Ok(false),
+            (Some((key, old)), None) => (key, old, Value::Null),
+            (Some((old_key, old)), Some((key, value))) if old_key == key => (key, old, value),
+            (old, Some((key, value))) => {
                 if let Some((key, old)) = old {
-                    context.forward(change(key, old, Value::Null));
+                    context.forward(Record { key, old, value: Value::Null, ..record.clone() });
                 }
-                if let Some((key, value)) = new {
-                    context.forward(change(key, Value::Null, value));
-                }
+                (key, Value::Null, value)
             }
-        }
-        Ok(())
+        };
+        Ok(true)
     })
 }
 

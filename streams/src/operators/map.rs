@@ -2,17 +2,16 @@
 
 use crate::app::{Flow, Operator, Shape, StepCompiler, expressions};
 use crate::cel::Expression;
-use crate::processor::{PairFn, supply};
+use crate::processor::{PairFn, in_place};
 use crate::topology::Supplier;
 use crate::{Datum, KStream};
 use app_spec::operations::Map;
 use std::sync::Arc;
 
 pub(super) fn map(f: PairFn) -> Supplier {
-    supply(move |context, mut record| {
-        (record.key, record.value) = f(&record, context.origin())?;
-        context.forward(record);
-        Ok(())
+    in_place(move |context, record| {
+        (record.key, record.value) = f(record, context.origin())?;
+        Ok(true)
     })
 }
 

@@ -1,7 +1,7 @@
 //! `mapValues`: transforms the value of each record or row.
 
 use crate::app::{Flow, Operator, StepCompiler, expressions};
-use crate::processor::{ValueFn, supply, with_value};
+use crate::processor::{ValueFn, in_place, supply, with_value};
 use crate::record::Record;
 use crate::topology::Supplier;
 use crate::{Datum, KStream, KTable, Value};
@@ -9,10 +9,9 @@ use app_spec::operations::MapValues;
 use std::sync::Arc;
 
 fn map_stream(f: ValueFn) -> Supplier {
-    supply(move |context, mut record| {
-        record.value = f(&record, context.origin())?;
-        context.forward(record);
-        Ok(())
+    in_place(move |context, record| {
+        record.value = f(record, context.origin())?;
+        Ok(true)
     })
 }
 

@@ -2,16 +2,15 @@
 
 use super::map_values::of_both;
 use crate::app::{Flow, Operator, Shape, StepCompiler, expressions};
-use crate::processor::{ValueFn, supply};
+use crate::processor::{ValueFn, in_place};
 use crate::topology::Supplier;
 use crate::{Datum, KStream};
 use app_spec::operations::SelectKey;
 
 pub(super) fn select_key(f: ValueFn) -> Supplier {
-    supply(move |context, mut record| {
-        record.key = f(&record, context.origin())?;
-        context.forward(record);
-        Ok(())
+    in_place(move |context, record| {
+        record.key = f(record, context.origin())?;
+        Ok(true)
     })
 }
 

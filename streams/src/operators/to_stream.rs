@@ -3,16 +3,16 @@
 use super::map_values::of_both;
 use super::select_key::select_key;
 use crate::app::{Flow, Operator, Shape, StepCompiler, expressions};
-use crate::processor::supply;
+use crate::processor::{in_place, supply};
 use crate::record::Record;
 use crate::topology::Supplier;
 use crate::{Datum, KStream, KTable, Value};
 use app_spec::operations::ToStream;
 
 fn to_stream() -> Supplier {
-    supply(|context, record| {
-        context.forward(Record { old: Value::Null, ..record });
-        Ok(())
+    in_place(|_, record| {
+        record.old = Value::Null;
+        Ok(true)
     })
 }
 

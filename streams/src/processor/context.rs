@@ -130,12 +130,14 @@ impl Context<'_> {
     }
 
     /// Returns the node's store at index `store`, which must be a key-value store.
+    #[inline]
     pub fn key_value_store(&mut self, store: usize) -> Result<KeyValueStore<'_>, ProcessError> {
         let store = self.store(store)?;
         KeyValueStore::new(self.stores, store)
     }
 
     /// Returns the node's store at index `store`, which must be a window store.
+    #[inline]
     pub fn window_store(&mut self, store: usize) -> Result<WindowStore<'_>, ProcessError> {
         let store = self.store(store)?;
         WindowStore::new(self.stores, store)
@@ -154,11 +156,13 @@ impl Context<'_> {
     }
 
     /// Returns the value and timestamp (ms) of `key` in the node's store at index `store`.
+    #[inline]
     pub fn get(&mut self, store: usize, key: &Value) -> Result<Option<(Value, i64)>, ProcessError> {
         self.key_value_store(store)?.get(key)
     }
 
     /// Puts a value; null removes the key.
+    #[inline]
     pub fn put(
         &mut self,
         store: usize,
@@ -178,6 +182,7 @@ impl Context<'_> {
     }
 
     /// Maps a node's store index to the task's.
+    #[inline]
     pub(crate) fn store(&self, store: usize) -> Result<usize, ProcessError> {
         self.connected.get(store).copied().ok_or_else(|| {
             ProcessError::Record(format!("the processor has no store number {store}"))

@@ -12,7 +12,7 @@ mod table_view;
 pub(crate) use aggregate::{stream_aggregate, table_aggregate};
 pub use context::Context;
 pub(crate) use outcome::{Forwarded, HeldRecord, Resume, StepFailure};
-pub(crate) use stateless::{PairFn, pass_on, supply, with_value};
+pub(crate) use stateless::{PairFn, in_place, pass_on, supply, with_value};
 pub(crate) use stores::Retention;
 pub use stores::{KeyValueStore, Row, Rows, SessionStore, VersionPut, VersionedStore, WindowStore};
 pub(crate) use table::{table_store, versioned_table_store};
@@ -32,6 +32,17 @@ pub trait Processor: Send {
 
     /// Processes one record and emits results with [`Context::forward`].
     fn process(&mut self, context: &mut Context<'_>, record: Record) -> Result<(), ProcessError>;
+
+    /// Processes a record without moving it. If the call succeeds and leaves a record in `slot`,
+    /// that record is forwarded after all others.
+    #[doc(hidden)]
+    fn process_in_place(
+        &mut self,
+        context: &mut Context<'_>,
+        slot: &mut Option<Record>,
+    ) -> Result<(), ProcessError> {
+        slot.take().map_or(Ok(()), |record| self.process(context, record))
+    }
 
     /// Called when a timer of [`Context::schedule`] is due; `now_ms` is the time of its clock.
     fn on_timer(

@@ -2,6 +2,7 @@
 
 use super::{Context, ProcessError};
 use crate::record::{Headers, Record};
+use crate::window::WindowedKeys;
 use crate::{Value, Window};
 use bytes::Bytes;
 use protocol::Str;
@@ -28,11 +29,11 @@ impl Forwarded {
 
     /// Builds the windowed key if it is still pending.
     #[inline]
-    pub(crate) fn complete_key(&mut self) {
+    pub(crate) fn complete_key(&mut self, keys: &mut WindowedKeys) {
         if let Some(window) = self.window.take()
             && let Some(record) = &mut self.record
         {
-            record.key = window.with_key(std::mem::take(&mut record.key));
+            record.key = keys.build(window, std::mem::take(&mut record.key));
         }
     }
 }
@@ -122,12 +123,6 @@ impl Context<'_> {
     ) -> Result<Option<(Value, Value)>, ProcessError> {
         let (value, old) = (self.or_fail(value)?, old.unwrap_or_default());
         Ok((value.is_some() || !old.is_null()).then(|| (value.unwrap_or_default(), old)))
-    }
-
-    /// [`Context::forward`] with the record's key in `window`.
-    #[inline]
-    pub(crate) fn forward_in(&mut self, window: Window, record: Record) {
-        self.out.push(Forwarded { window: Some(window), ..Forwarded::new(record) });
     }
 
     /// Forwards a buffered record. If `read` is an error, only that record fails.

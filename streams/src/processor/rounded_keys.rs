@@ -24,6 +24,7 @@ impl Row {
         Row { value, timestamp_ms, rounded_key: None }
     }
 
+    #[inline]
     pub(super) fn find(
         context: &mut Context<'_>,
         record: &Record,

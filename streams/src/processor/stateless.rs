@@ -1,6 +1,6 @@
 //! Building blocks for stateless steps.
 
-use super::{Context, ProcessError, Processor};
+use super::{Context, Forwarded, ProcessError, Processor};
 use crate::Value;
 use crate::record::{Origin, Record};
 use crate::topology::Supplier;
@@ -30,8 +30,55 @@ where
     }
 }
 
+/// Like [`supply`], for a step that edits its record and returns whether to forward it.
+pub(crate) fn in_place<F>(step: F) -> Supplier
+where
+    F: Fn(&mut Context<'_>, &mut Record) -> Result<bool, ProcessError> + Send + Sync + 'static,
+{
+    let step = Arc::new(step);
+    Arc::new(move || Box::new(InPlace(step.clone())))
+}
+
+struct InPlace<F>(Arc<F>);
+
+impl<F> Processor for InPlace<F>
+where
+    F: Fn(&mut Context<'_>, &mut Record) -> Result<bool, ProcessError> + Send + Sync,
+{
+    fn process(&mut self, context: &mut Context<'_>, record: Record) -> Result<(), ProcessError> {
+        let mut slot = Some(record);
+        self.process_in_place(context, &mut slot)?;
+        context.out.extend(slot.map(Forwarded::new));
+        Ok(())
+    }
+
+    fn process_in_place(
+        &mut self,
+        context: &mut Context<'_>,
+        slot: &mut Option<Record>,
+    ) -> Result<(), ProcessError> {
+        if let Some(record) = slot
+            && !(self.0)(context, record)?
+        {
+            *slot = None;
+        }
+        Ok(())
+    }
+
+    fn on_watermark(&mut self, _: &mut Context<'_>, _: i64) -> Result<bool, ProcessError> {
+        Ok(true)
+    }
+}
+
 pub(crate) fn with_value(record: &Record, value: &Value) -> Record {
-    Record { value: value.clone(), old: Value::Null, ..record.clone() }
+    let (key, headers) = (record.key.clone(), record.headers.clone());
+    Record {
+        key,
+        value: value.clone(),
+        old: Value::Null,
+        timestamp_ms: record.timestamp_ms,
+        headers,
+    }
 }
 
 /// Computes both a key and a value.
@@ -39,8 +86,5 @@ pub(crate) type PairFn =
     Arc<dyn Fn(&Record, &Origin) -> Result<(Value, Value), ProcessError> + Send + Sync>;
 
 pub(crate) fn pass_on() -> Supplier {
-    supply(|context, record| {
-        context.forward(record);
-        Ok(())
-    })
+    in_place(|_, _| Ok(true))
 }

@@ -286,6 +286,7 @@ fn producer_config(plan: &Plan) -> ProducerConfig {
     }
 }
 
+#[inline]
 pub(super) fn record(output: Output) -> ProducerRecord {
     ProducerRecord {
         topic: output.topic,

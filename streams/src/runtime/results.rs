@@ -36,9 +36,13 @@ impl Causes {
 }
 
 impl Results {
+    #[inline]
     pub(super) fn add(&mut self, outputs: &mut Vec<Output>, of: Input) {
         if outputs.is_empty() {
             return;
+        }
+        if self.records.capacity() == 0 {
+            self.records.reserve(MAX_RECORDS);
         }
         self.bytes += of.bytes() + outputs.iter().map(Output::bytes).sum::<usize>();
         self.records.extend(outputs.drain(..).map(record));

@@ -4,13 +4,15 @@ use super::assignment::Inputs;
 use super::polled::Polled;
 use crate::platform::Consumer;
 use crate::store::CACHE_BYTES;
-use crate::task::{Input, InputQueues, Task};
+use crate::task::{Input, InputQueues, Task, record_bytes};
 use crate::topology::TaskId;
 use client::{ConsumerRecord, TopicPartition};
 use std::collections::BTreeMap;
 
 /// Memory for reordering one partition of a repartition topic.
 const MAX_LANES_BYTES: usize = 8 * 1024 * 1024;
+/// Input that the typed values of rows may keep in memory.
+const MAX_UNRELEASED_BYTES: usize = 8 * 1024 * 1024;
 
 #[derive(Debug, Default)]
 pub(super) struct Tasks {
@@ -19,6 +21,8 @@ pub(super) struct Tasks {
     by_input: BTreeMap<TopicPartition, TaskId>,
     /// Bytes enqueued since the caches were last distributed.
     polled_bytes: usize,
+    /// Bytes enqueued since [`Task::release_input`].
+    unreleased_bytes: usize,
     /// The cache size last distributed, or `None` if the task set has changed since.
     shared: Option<usize>,
     /// Tasks that received a share of the update cache.
@@ -67,10 +71,11 @@ impl Tasks {
 
     /// Adds the records of the consumer's last poll to their queues.
     pub(super) fn enqueue(&mut self, records: Vec<ConsumerRecord>, consumer: &Consumer) {
+        let sizes = records.iter().map(|r| record_bytes(&r.key, &r.value, &r.headers));
+        self.polled_bytes += sizes.sum::<usize>();
         let mut polled = Polled::new(records);
         while let Some((id, records)) = polled.next_partition() {
             let inputs = records.map(input);
-            let inputs = inputs.inspect(|input| self.polled_bytes += input.bytes());
             let task = self.by_input.get(&id).and_then(|task| self.tasks.get(task));
             if let Some(task) = task
                 && let Some(queues) = self.queues.get_mut(&task.id())
@@ -102,10 +107,15 @@ impl Tasks {
             let row_bytes = usize::try_from(*CACHE_BYTES).unwrap_or_default() / with_state.max(1);
             for task in self.tasks.values_mut() {
                 task.set_cache(update_bytes / self.cached.len().max(1));
-                task.set_recent_max_bytes(row_bytes);
+                task.set_row_cache_bytes(row_bytes);
             }
         }
         let polled_bytes = std::mem::take(&mut self.polled_bytes);
+        self.unreleased_bytes += polled_bytes;
+        if self.unreleased_bytes > MAX_UNRELEASED_BYTES {
+            self.unreleased_bytes = 0;
+            self.tasks.values_mut().for_each(Task::release_input);
+        }
         for id in &self.cached {
             if let Some(task) = self.tasks.get_mut(id) {
                 task.count_input(polled_bytes.div_ceil(self.cached.len()));
@@ -141,6 +151,7 @@ impl Tasks {
     }
 }
 
+#[inline]
 pub(super) fn input(record: ConsumerRecord) -> Input {
     let ConsumerRecord { topic, partition, offset, timestamp_ms, key, value, headers } = record;
     Input { topic, partition, offset, timestamp_ms, key, value, headers }

@@ -191,8 +191,16 @@ impl StateStore for FjallTask {
         rows: &mut [RestoredRows],
         meta: Option<Vec<Bytes>>,
     ) -> Result<(), StoreError> {
-        let loaded = self.load_rows(rows, meta);
-        self.shared.checked(loaded)
+        self.shared.checked(self.write_rows(rows, meta, bulk::MIN_TABLE_BYTES))
+    }
+
+    fn commit_rows(
+        &mut self,
+        rows: &mut [RestoredRows],
+        meta: Option<Vec<Bytes>>,
+    ) -> Result<(), StoreError> {
+        // Only the journal is atomic across stores.
+        self.shared.checked(self.write_rows(rows, meta, usize::MAX))
     }
 
     fn clear(&mut self) -> Result<(), StoreError> {

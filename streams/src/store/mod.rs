@@ -93,6 +93,16 @@ pub trait StateStore: Send + Debug {
         rows: &mut [RestoredRows],
         meta: Option<Vec<Bytes>>,
     ) -> Result<(), StoreError> {
+        self.commit_rows(rows, meta)
+    }
+
+    /// Like [`StateStore::commit`], with one list of rows per store.
+    #[doc(hidden)]
+    fn commit_rows(
+        &mut self,
+        rows: &mut [RestoredRows],
+        meta: Option<Vec<Bytes>>,
+    ) -> Result<(), StoreError> {
         let (mut writes, copy) = (Vec::new(), Bytes::copy_from_slice);
         for (store, rows) in rows.iter_mut().enumerate() {
             writes.extend(rows.sorted().map(|(key, value)| (store, copy(key), value.map(copy))));

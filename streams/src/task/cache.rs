@@ -6,6 +6,7 @@ mod update;
 mod values;
 
 use super::effects::JsonText;
+use super::key::Key;
 use super::{HashMap, Input};
 use crate::processor::Forwarded;
 use std::collections::VecDeque;
@@ -13,14 +14,14 @@ use update::Update;
 use values::{add_size, write_key};
 
 /// Per-entry overhead, excluding the key and values.
-const ENTRY_BYTES: usize = size_of::<Update>() + 2 * size_of::<(Box<[u8]>, Box<Update>)>();
+const ENTRY_BYTES: usize = size_of::<Update>() + 2 * size_of::<(Key, Box<Update>)>();
 
 #[derive(Debug, Default)]
 pub(super) struct Cache {
     /// 0 turns it off.
     max_bytes: usize,
     /// By node and key.
-    updates: HashMap<Box<[u8]>, Box<Update>>,
+    updates: HashMap<Key, Box<Update>>,
     bytes: usize,
     sequence: u64,
     /// Updates being flushed.
@@ -51,7 +52,7 @@ impl Cache {
     ) {
         let Some(record) = &change.record else { return };
         self.key.clear();
-        self.key.extend_from_slice(&unit.to_le_bytes());
+        self.key.extend_from_slice(&(unit as u32).to_le_bytes());
         write_key(&record.key, &mut self.key);
         if let Some(window) = change.window {
             self.key.extend_from_slice(&window.start_ms.to_le_bytes());
@@ -68,7 +69,7 @@ impl Cache {
                 self.bytes += ENTRY_BYTES + 2 * self.key.len();
                 add_size(&record.old, &mut self.bytes, self.max_bytes);
                 let update = Box::new(Update::new(unit, change, self.max_bytes));
-                self.updates.entry(self.key.as_slice().into()).or_insert(update)
+                self.updates.entry(Key::new(&self.key)).or_insert(update)
             }
         };
         self.bytes += update.value_bytes;

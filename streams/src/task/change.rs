@@ -2,6 +2,7 @@
 //! (KIP-904). The last byte is 0 for the old value, 1 for the new one, or 2 for both, prefixed by
 //! the new value's length as a zig-zag varint.
 
+use super::arena::Arena;
 use crate::{Format, FormatError, Value};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
@@ -20,31 +21,28 @@ pub(crate) enum ChangeError {
 }
 
 /// Returns `None` if both values are null.
-pub(crate) fn write(
+pub(super) fn write(
     format: &Format,
     old: &Value,
     new: &Value,
+    arena: &mut Arena,
 ) -> Result<Option<Bytes>, FormatError> {
-    let (old, new) = (format.write(old)?, format.write(new)?);
-    let mut out = BytesMut::new();
-    match (old, new) {
+    let (old, new) = (arena.write(format, old)?, arena.write(format, new)?);
+    let flag = match (&old, &new) {
         (None, None) => return Ok(None),
-        (Some(old), None) => {
-            out.put_slice(&old);
-            out.put_u8(OLD);
+        (Some(_), None) => OLD,
+        (None, Some(_)) => NEW,
+        (Some(_), Some(_)) => BOTH,
+    };
+    let (old, new) = (old.unwrap_or_default(), new.unwrap_or_default());
+    Ok(Some(arena.build(MAX_VARINT_BYTES + new.len() + old.len() + 1, |out| {
+        if flag == BOTH {
+            put_varint(out, new.len());
         }
-        (None, Some(new)) => {
-            out.put_slice(&new);
-            out.put_u8(NEW);
-        }
-        (Some(old), Some(new)) => {
-            put_varint(&mut out, new.len());
-            out.put_slice(&new);
-            out.put_slice(&old);
-            out.put_u8(BOTH);
-        }
-    }
-    Ok(Some(out.freeze()))
+        out.extend_from_slice(&new);
+        out.extend_from_slice(&old);
+        out.extend_from_slice(&[flag]);
+    })))
 }
 
 /// The old and the new value.
@@ -94,6 +92,10 @@ fn get_varint(input: &mut Bytes) -> Result<usize, ChangeError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn write(format: &Format, old: &Value, new: &Value) -> Result<Option<Bytes>, FormatError> {
+        super::write(format, old, new, &mut Arena::default())
+    }
 
     fn text() -> Format {
         crate::Serde::String.into()

@@ -9,12 +9,12 @@ use bytes::Bytes;
 use protocol::{Str, Uuid};
 
 use super::{Failure, Input, Output, Task};
+use crate::store::StoreError;
 use crate::store::changelog::{
     COMMIT_HEADER, Change, ChangelogRecord, claim_record, commit_records, lasting_progress,
     passing_progress,
 };
 use crate::store::meta::{Progress, StoreMeta, layout_variable};
-use crate::store::{KeyRange, StoreError};
 use crate::topology::{Guarantee, RowLayout, StoreSpec};
 
 #[derive(Debug)]
@@ -57,15 +57,18 @@ pub(crate) fn changelog_output(
     application_id: &str,
     partition: i32,
 ) -> Option<Output> {
-    let topic = specs.get(record.store)?.changelog(application_id);
-    Some(Output {
+    Some(output_to(specs.get(record.store)?.changelog(application_id), partition, record))
+}
+
+fn output_to(topic: Str, partition: i32, record: ChangelogRecord) -> Output {
+    Output {
         topic,
         partition: Some(partition),
         timestamp_ms: record.timestamp_ms,
         key: Some(record.key),
         value: record.value,
         headers: vec![(Str::from_static(COMMIT_HEADER), Some(record.header))],
-    })
+    }
 }
 
 /// An error applying a commit to the local state.
@@ -129,7 +132,8 @@ impl Task {
     /// Like [`Task::begin_commit`] without progress records, for changelogs that are never
     /// restored.
     pub(crate) fn begin_commit_of_rows(&mut self) -> Commit {
-        self.next_commit(self.stores.changes())
+        let changes = self.stores.changes();
+        self.next_commit(changes)
     }
 
     fn next_commit(&mut self, changes: Vec<Change>) -> Commit {
@@ -217,9 +221,8 @@ impl Task {
         application_id: &str,
     ) -> impl Iterator<Item = Output> {
         let (specs, partition) = (self.stores.specs(), self.id.partition);
-        records
-            .into_iter()
-            .filter_map(move |r| changelog_output(r, specs, application_id, partition))
+        let topics: Vec<Str> = specs.iter().map(|spec| spec.changelog(application_id)).collect();
+        records.into_iter().map(move |r| output_to(topics[r.store].clone(), partition, r))
     }
 
     /// Returns one claim record per store, or none if already claimed. They must be acknowledged
@@ -294,10 +297,8 @@ impl Task {
             let definition = self.stores.definition(store).ok();
             let layout = definition.and_then(|store| RowLayout::of(store).number());
             let variable = self.stores.variables.named(&layout_variable(&name));
-            if is_known
-                && self.stores.variables.get(variable) != layout
-                && !self.stores.engine().range(store, &KeyRange::new(..), 1)?.is_empty()
-            {
+            let is_empty = self.stores.check_empty(store)?;
+            if is_known && !is_empty && self.stores.variables.get(variable) != layout {
                 let message = format!(
                     "the store `{name}` has rows of another kind of store, or of other windows: undo the edit, or give the step \
                      another name"

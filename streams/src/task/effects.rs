@@ -1,5 +1,6 @@
 //! Effects of running a record or timer through a graph.
 
+use super::arena::Arena;
 use super::cache::Cache;
 use super::process::Descent;
 use super::{Input, ORIGIN_HEADER, Output, Room, TaskStores, Timers, change, origin};
@@ -21,6 +22,7 @@ pub(super) struct JsonText {
 pub(super) struct Effects<'a> {
     pub origin: &'a Origin,
     pub input: Option<&'a Input>,
+    pub arena: &'a mut Arena,
     pub cache: &'a mut Cache,
     /// Original text, written for an unchanged value to preserve its decimal digits and field
     /// order.
@@ -67,7 +69,7 @@ impl Effects<'_> {
         record: &Record,
         partition: Option<i32>,
     ) {
-        let (key, value) = match serialize(sink, record, self.json) {
+        let (key, value) = match serialize(sink, record, self.json, self.arena) {
             Ok(Some(parts)) => parts,
             Ok(None) => {
                 *self.dropped += 1;
@@ -95,7 +97,7 @@ impl Effects<'_> {
             return record.headers.to_vec();
         }
         let origin = self.descent.as_mut().map(|(from, at)| {
-            let header = origin::encode(*from, *at);
+            let header = self.arena.copy(&origin::encode(*from, *at));
             at.index += 1;
             (Str::from_static(ORIGIN_HEADER), Some(header))
         });
@@ -115,10 +117,11 @@ fn serialize(
     sink: &TopicFormat,
     record: &Record,
     json: Option<&JsonText>,
+    arena: &mut Arena,
 ) -> Result<Option<KeyAndValue>, FormatError> {
-    let key = sink.key.write(&record.key)?;
+    let key = arena.write(&sink.key, &record.key)?;
     let value = if sink.changes {
-        let Some(change) = change::write(&sink.value, &record.old, &record.value)? else {
+        let Some(change) = change::write(&sink.value, &record.old, &record.value, arena)? else {
             return Ok(None);
         };
         Some(change)
@@ -128,7 +131,7 @@ fn serialize(
     {
         Some(json.text.clone())
     } else {
-        sink.value.write(&record.value)?
+        arena.write(&sink.value, &record.value)?
     };
     Ok(Some((key, value)))
 }

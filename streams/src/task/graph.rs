@@ -12,6 +12,7 @@ use crate::processor::{
 };
 use crate::store::StoreError;
 use crate::topology::{NodeId, NodeKind, Subtopology, Topic, Topology};
+use crate::window::WindowedKeys;
 
 /// Buffer capacity that a step retains.
 const KEPT_RECORDS: usize = 10_000;
@@ -40,7 +41,8 @@ struct Unit {
 
 pub(super) struct Graph {
     units: Vec<Unit>,
-    sources: Vec<Source>,
+    pub(super) sources: Vec<Source>,
+    windowed_keys: WindowedKeys,
     /// The units that have requested [`Resume::AfterParents`].
     deferred: BTreeSet<usize>,
     /// The units that have requested [`Resume::AfterSending`].
@@ -121,6 +123,7 @@ impl Graph {
         Graph {
             units,
             sources,
+            windowed_keys: WindowedKeys::default(),
             deferred: BTreeSet::new(),
             unfinished: BTreeSet::new(),
             is_open: false,
@@ -141,6 +144,7 @@ impl Graph {
 
     /// See [`crate::json::LayoutReader::drop_values`].
     pub(super) fn drop_read_values(&mut self) {
+        self.windowed_keys = WindowedKeys::default();
         self.sources.iter_mut().for_each(|source| source.json.get_mut().drop_values());
     }
 
@@ -188,8 +192,11 @@ impl Graph {
     }
 
     /// Resumes the processors that wait for their parents, which have lower indexes.
+    #[inline]
     pub(super) fn run_deferred(&mut self, effects: &mut Effects<'_>) -> Result<(), StoreError> {
-        while let Some(unit) = self.deferred.pop_first() {
+        while !self.deferred.is_empty()
+            && let Some(unit) = self.deferred.pop_first()
+        {
             self.call(unit, effects, |processor, context| processor.resume(context))?;
         }
         Ok(())
@@ -233,28 +240,41 @@ impl Graph {
     /// Runs a record through `unit` and its descendants.
     pub(super) fn run(
         &mut self,
-        unit: usize,
+        mut unit: usize,
         next: &mut Forwarded,
         effects: &mut Effects<'_>,
     ) -> Result<(), StoreError> {
-        let Some(this) = self.units.get_mut(unit) else { return Ok(()) };
-        this.records += 1;
-        next.complete_key();
-        match &this.kind {
-            Kind::Source => self.forward(unit, next, effects),
-            Kind::Sink(sink) => {
-                if let Some(record) = &next.record {
-                    effects.write(&this.name, sink, record);
+        next.complete_key(&mut self.windowed_keys);
+        next.child = None;
+        loop {
+            let this = &mut self.units[unit];
+            this.records += 1;
+            match &this.kind {
+                Kind::Source => {}
+                Kind::Sink(sink) => {
+                    if let Some(record) = &next.record {
+                        effects.write(&this.name, sink, record);
+                    }
+                    return Ok(());
                 }
-                Ok(())
+                Kind::Processor(_) => self.call(unit, effects, |processor, context| {
+                    let processed = processor.process_in_place(context, &mut next.record);
+                    processed.inspect_err(|_| next.record = None)
+                })?,
             }
-            Kind::Processor(_) => self.call(unit, effects, |processor, context| {
-                next.record.take().map_or(Ok(()), |record| processor.process(context, record))
-            }),
+            if next.record.is_none() {
+                return Ok(());
+            }
+            match *self.units[unit].children {
+                [child] if self.intercept(child, next, effects) => return Ok(()),
+                [child] => unit = child,
+                _ => return self.forward(unit, next, effects),
+            }
         }
     }
 
     /// Calls the processor of `unit`, then processes its output.
+    #[inline]
     pub(super) fn call(
         &mut self,
         unit: usize,
@@ -263,9 +283,9 @@ impl Graph {
     ) -> Result<(), StoreError> {
         let Some(this) = self.units.get_mut(unit) else { return Ok(()) };
         let Kind::Processor(processor) = &mut this.kind else { return Ok(()) };
-        let (mut out, mut resume) = (std::mem::take(&mut this.buffer), None);
+        let mut resume = None;
         let mut context = Context {
-            out: &mut out,
+            out: &mut this.buffer,
             stores: effects.stores,
             timers: effects.timers,
             unit,
@@ -279,6 +299,21 @@ impl Graph {
             resume: &mut resume,
         };
         match method(&mut **processor, &mut context) {
+            Ok(()) if this.buffer.is_empty() && resume.is_none() => Ok(()),
+            outcome => self.finish_call(unit, outcome, resume, effects),
+        }
+    }
+
+    fn finish_call(
+        &mut self,
+        unit: usize,
+        outcome: Result<(), ProcessError>,
+        resume: Option<Resume>,
+        effects: &mut Effects<'_>,
+    ) -> Result<(), StoreError> {
+        let this = &mut self.units[unit];
+        let mut out = std::mem::take(&mut this.buffer);
+        match outcome {
             Ok(()) => {
                 for next in &mut out {
                     let (earlier, held) = (effects.failures.len(), next.held.take());
@@ -343,14 +378,23 @@ impl Graph {
         next: &mut Forwarded,
         effects: &mut Effects<'_>,
     ) -> Result<(), StoreError> {
-        let child = self.units.get(unit).and_then(|this| this.children.get(position));
-        let Some(&child) = child.filter(|_| !effects.room.is_exceeded()) else { return Ok(()) };
-        if self.units.get(child).is_some_and(|child| child.is_cached)
-            && effects.cache.takes_changes()
-        {
-            effects.cache.put(child, next, effects.input, effects.json);
-            return Ok(());
+        match self.units[unit].children.get(position) {
+            Some(&child) if !self.intercept(child, next, effects) => self.run(child, next, effects),
+            _ => Ok(()),
         }
-        self.run(child, next, effects)
+    }
+
+    /// Returns whether `unit` must not process the record now, because it was cached or the result
+    /// budget is exceeded.
+    #[inline]
+    fn intercept(&self, unit: usize, next: &mut Forwarded, effects: &mut Effects<'_>) -> bool {
+        if effects.room.is_exceeded() {
+            return true;
+        }
+        let is_cached = self.units[unit].is_cached && effects.cache.takes_changes();
+        if is_cached {
+            effects.cache.put(unit, next, effects.input, effects.json);
+        }
+        is_cached
     }
 }

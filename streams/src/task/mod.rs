@@ -6,11 +6,11 @@
 //! * `queues`: selects the next input record; `origin`: identifies duplicates.
 //! * `source`, `process`, `graph`, `effects`, `room`, `timers`, `cache`: record processing.
 //! * `event_time`: watermarks, late records and the end of input.
-//! * `stores`, `uncommitted`, `scan`, `variables`: the state between two commits; `recent`:
-//!   committed rows in memory; `parsed`: values of rows.
+//! * `stores`, `row_cache`, `scan`, `variables`: the state in memory.
 //! * `committer`: the steps of a worker's commit; `commit`: one task's part in them.
 //! * `restore`, `checkpoint`, `compare`, `rewrite`: restoring and standby tasks.
 
+mod arena;
 mod cache;
 mod change;
 mod checkpoint;
@@ -20,21 +20,20 @@ mod compare;
 mod effects;
 mod event_time;
 mod graph;
+mod key;
 mod origin;
-mod parsed;
 pub(crate) mod position;
 mod process;
 mod queues;
-mod recent;
 mod records;
 mod restore;
 mod rewrite;
 mod room;
+mod row_cache;
 mod scan;
 mod source;
 mod stores;
 mod timers;
-mod uncommitted;
 mod variables;
 
 pub(crate) use commit::{Commit, FinishError, changelog_output};
@@ -42,6 +41,7 @@ pub(crate) use committer::{Committer, Step};
 pub use origin::ORIGIN_HEADER;
 pub(crate) use process::MAX_LOGGED;
 pub(crate) use queues::InputQueues;
+pub(crate) use records::record_bytes;
 pub use records::{Failure, Input, Output, RecordCounts, TaskCounters};
 pub(crate) use restore::Restoring;
 pub(crate) use room::Room;
@@ -53,6 +53,7 @@ pub use variables::Variable;
 pub(crate) use variables::Variables;
 
 use crate::processor::{ProcessError, Row, Rows};
+use crate::record::Origin;
 use crate::store::changelog::CommitId;
 use crate::store::meta::Progress;
 use crate::store::{GlobalStores, KeyRange, StateStore};
@@ -65,6 +66,7 @@ use std::sync::Arc;
 
 /// A fast map for per-record lookups.
 type HashMap<K, V> = std::collections::HashMap<K, V, foldhash::fast::RandomState>;
+type IndexMap<K, V> = indexmap::IndexMap<K, V, foldhash::fast::RandomState>;
 
 /// Size of uncommitted state at which a task requests a commit.
 const MAX_DIRTY_BYTES: usize = 16 * 1024 * 1024;
@@ -89,6 +91,9 @@ pub struct Task {
     /// The unfinished commit that the next one rolls back.
     compensates: Option<CommitId>,
     moved: bool,
+    current: process::CurrentTopic,
+    /// Position of the input that is processed now.
+    origin: Origin,
     /// Leader epoch of the input that is processed now.
     leader_epoch: i32,
     counters: TaskCounters,
@@ -103,6 +108,7 @@ pub struct Task {
     /// `None` if the wall clock is simulated.
     max_timestamp_ahead_ms: Option<i64>,
     unfinished: Option<process::Unfinished>,
+    arena: arena::Arena,
     cache: cache::Cache,
     event_time: event_time::EventTime,
 }
@@ -167,8 +173,13 @@ impl Task {
     }
 
     /// Sets the size of the committed row cache.
-    pub(crate) fn set_recent_max_bytes(&mut self, bytes: usize) {
-        self.stores.set_recent_max_bytes(bytes);
+    pub(crate) fn set_row_cache_bytes(&mut self, bytes: usize) {
+        self.stores.set_row_cache_bytes(bytes);
+    }
+
+    /// Drops the references that rows have to fetch buffers.
+    pub(crate) fn release_input(&mut self) {
+        self.stores.drop_idle_values();
     }
 
     /// Returns whether the task needs an early commit.

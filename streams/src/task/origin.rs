@@ -12,7 +12,7 @@
 
 use crate::store::epochs::UNKNOWN;
 use crate::store::meta::{OriginOffset, OriginPartition};
-use bytes::{Buf, BufMut, Bytes, BytesMut};
+use bytes::{Buf, BufMut};
 use protocol::Uuid;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -31,19 +31,20 @@ pub(crate) fn through(origin: OriginPartition, topic: &str) -> OriginPartition {
     OriginPartition { topic: xxh3_64_with_seed(topic.as_bytes(), origin.topic), ..origin }
 }
 
-pub(crate) fn encode(origin: OriginPartition, at: OriginOffset) -> Bytes {
-    let mut out = BytesMut::with_capacity(28);
+pub(crate) fn encode(origin: OriginPartition, at: OriginOffset) -> [u8; 28] {
+    let mut header = [0; 28];
+    let mut out = &mut header[..];
     out.put_u64(origin.topic);
     out.put_i32(origin.partition);
     out.put_i64(at.offset);
     out.put_u32(at.index);
     // Release 0.1 ignores this field.
     out.put_i32(at.epoch);
-    out.freeze()
+    header
 }
 
 /// `None` for a header that this crate did not write.
-pub(crate) fn decode(mut header: Bytes) -> Option<(OriginPartition, OriginOffset)> {
+pub(crate) fn decode(mut header: &[u8]) -> Option<(OriginPartition, OriginOffset)> {
     let origin = OriginPartition {
         topic: header.try_get_u64().ok()?,
         partition: header.try_get_i32().ok()?,

@@ -33,6 +33,7 @@ const MAX_REASON: usize = 1_000;
 const HIDDEN_CAUSE: &str =
     "set processing.logRecordData to see the cause, which can quote the record";
 
+#[inline]
 pub(super) fn call_timers(
     graph: &mut Graph,
     clock: Clock,
@@ -58,6 +59,16 @@ pub(super) struct Cause<'a> {
     pub json: Option<&'a JsonText>,
     /// `None` in a task that is not repeatable.
     pub descent: Option<Descent>,
+}
+
+/// The topic of the last input, which the next one usually shares.
+#[derive(Debug, Default)]
+pub(super) struct CurrentTopic {
+    name: Str,
+    id: Uuid,
+    /// Index into the graph's sources.
+    source: Option<usize>,
+    is_internal: bool,
 }
 
 /// A record with more results pending.
@@ -142,9 +153,11 @@ impl Task {
         out: &mut Vec<Output>,
         failures: &mut Vec<Failure>,
     ) -> Result<(), StoreError> {
-        self.init(out, failures)?;
-        let topic_id = self.topic_ids.get(&input.topic).copied().unwrap_or(Uuid::ZERO);
-        let is_internal = self.graph.source(&input.topic).is_some_and(|s| s.format.internal);
+        if !self.is_initialised {
+            self.init(out, failures)?;
+        }
+        self.select_topic(&input.topic);
+        let CurrentTopic { id: topic_id, source, is_internal, .. } = self.current;
         let stamp = is_internal.then(|| Stamp::of(input)).flatten();
         let is_marker = stamp.is_some_and(|stamp| stamp.is_marker);
         if !self.admit(input, topic_id, stamp)
@@ -156,24 +169,20 @@ impl Task {
         if let Some(stamp) = stamp {
             self.apply_watermark(input, stamp, out, failures)?;
         }
-        let Some(source) = self.graph.source(&input.topic).filter(|_| !is_marker) else {
+        let Some(source) = source.filter(|_| !is_marker).map(|at| &self.graph.sources[at]) else {
             return Ok(());
         };
         let unit = source.unit;
         self.counters.processed += 1;
         self.event_time.counts.read += u64::from(!is_internal);
-        let read = source.read(input);
-        let refusal = match &read {
-            Ok(record) => self.why_too_far_ahead(record.timestamp_ms),
-            Err(message) => Some(message.clone()),
-        };
-        if let Some(message) = refusal {
+        let mut next = Forwarded::new(Record::default());
+        let Some(record) = &mut next.record else { return Ok(()) };
+        let refusal = source.read(input, record).err();
+        if let Some(message) = refusal.or_else(|| self.why_too_far_ahead(record.timestamp_ms)) {
             let failure = Failure { step: self.graph.name(unit), message, input: input.clone() };
             self.handle(self.handlers.deserialization, failure, failures);
             return Ok(());
         }
-        let mut next = Forwarded { record: read.ok(), window: None, child: None, held: None };
-        let Some(record) = &next.record else { return Ok(()) };
         if source.timestamp.is_some() && record.timestamp_ms < 0 {
             self.counters.dropped += 1;
             return Ok(());
@@ -193,6 +202,19 @@ impl Task {
             graph.run(unit, &mut next, effects)?;
             now_ms.map_or(Ok(()), |now_ms| call_timers(graph, Clock::StreamTime, now_ms, effects))
         })
+    }
+
+    #[inline]
+    fn select_topic(&mut self, topic: &Str) {
+        if self.current.name != *topic {
+            let source = self.graph.sources.iter().position(|source| source.format.topic == *topic);
+            self.current = CurrentTopic {
+                name: topic.clone(),
+                id: self.topic_ids.get(topic).copied().unwrap_or(Uuid::ZERO),
+                source,
+                is_internal: source.is_some_and(|at| self.graph.sources[at].format.internal),
+            };
+        }
     }
 
     /// Sets the task's wall clock and fires due timers.
@@ -225,9 +247,13 @@ impl Task {
 
     /// The timestamp that `input` will be processed with; -1 for a record that cannot be read.
     pub fn timestamp_of(&self, input: &Input) -> i64 {
-        let source = self.graph.source(&input.topic).filter(|source| source.timestamp.is_some());
+        let mut extracting = self.graph.sources.iter().filter(|source| source.timestamp.is_some());
+        let source = extracting.find(|source| source.format.topic == input.topic);
         let timestamp_ms = match source {
-            Some(source) => source.read(input).map_or(-1, |record| record.timestamp_ms),
+            Some(source) => {
+                let mut record = Record::default();
+                source.read(input, &mut record).map_or(-1, |()| record.timestamp_ms)
+            }
             None => input.timestamp_ms,
         };
         if self.exceeded_limit_ms(timestamp_ms).is_some() { -1 } else { timestamp_ms }
@@ -244,6 +270,7 @@ impl Task {
         self.max_timestamp_ahead_ms.filter(|max_ms| self.stores.go_by_time && ahead_ms > *max_ms)
     }
 
+    #[inline]
     fn why_too_far_ahead(&self, timestamp_ms: i64) -> Option<String> {
         let max_ms = self.exceeded_limit_ms(timestamp_ms)?;
         Some(format!(
@@ -324,11 +351,17 @@ impl Task {
         failures: &mut Vec<Failure>,
         work: impl FnOnce(&mut Graph, &mut Effects<'_>) -> Result<(), StoreError>,
     ) -> Result<(), StoreError> {
-        let origin = origin_of(cause.input);
+        match cause.input {
+            Some(input) if input.topic == self.origin.topic => {
+                (self.origin.partition, self.origin.offset) = (input.partition, input.offset);
+            }
+            input => self.origin = origin_of(input),
+        }
         let (emitted_before, mut failed) = (out.len(), Vec::new());
         let mut effects = Effects {
-            origin: &origin,
+            origin: &self.origin,
             input: cause.input,
+            arena: &mut self.arena,
             cache: &mut self.cache,
             json: cause.json,
             stores: &mut self.stores,
@@ -344,7 +377,12 @@ impl Task {
         let descent = effects.descent;
         self.counters.emitted += (out.len() - emitted_before) as u64;
         let input = || cause.input.map_or_else(Input::none, Input::clone);
-        self.stamp(&mut out[emitted_before..]);
+        if out.len() > emitted_before {
+            self.stamp(&mut out[emitted_before..]);
+        }
+        if failed.is_empty() && !self.graph.is_unfinished() {
+            return Ok(());
+        }
         // An input counts once, even if it is late for several windows or steps.
         let mut is_input_late = false;
         for failure in failed {
@@ -458,7 +496,9 @@ impl Task {
     /// Advances the input position. Returns `false` for a duplicate.
     pub(super) fn advance(&mut self, input: &Input, topic_id: Uuid) -> bool {
         let position = Position { topic_id, next: input.offset + 1, epoch: self.leader_epoch };
-        match self.progress.positions.get_mut(&(input.topic.clone(), input.partition)) {
+        let mut positions = self.progress.positions.iter_mut();
+        let known = positions.find(|(id, _)| id.0 == input.topic && id.1 == input.partition);
+        match known.map(|(_, known)| known) {
             Some(known)
                 if known.topic_id == topic_id
                     && known.includes(input.offset, self.leader_epoch) =>
@@ -478,7 +518,8 @@ impl Task {
     pub(super) fn is_new_descendant(&mut self, input: &Input) -> bool {
         planted!(OriginsIgnored, return true);
         let header = input.headers.iter().find(|(name, _)| *name == ORIGIN_HEADER);
-        let Some((from, at)) = header.and_then(|(_, value)| value.clone()).and_then(origin::decode)
+        let Some((from, at)) =
+            header.and_then(|(_, value)| value.as_deref()).and_then(origin::decode)
         else {
             return true;
         };
@@ -486,11 +527,11 @@ impl Task {
             true => origin::through(from, &input.topic),
             false => from,
         };
-        let seen = self.progress.origins.get(&from);
-        if seen.is_some_and(|seen| seen.includes(&at)) {
-            return false;
+        match self.progress.origins.get_mut(&from) {
+            Some(seen) if seen.includes(&at) => return false,
+            Some(seen) => *seen = at,
+            None => _ = self.progress.origins.insert(from, at),
         }
-        self.progress.origins.insert(from, at);
         true
     }
 }

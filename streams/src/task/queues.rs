@@ -162,13 +162,13 @@ impl InputQueues {
             return lanes.extend(inputs, leader_epoch);
         }
         queue.idle_since_ms = None;
-        for input in inputs {
-            let mut timestamp_ms = 0;
-            if has_several {
-                timestamp_ms = timestamp_of(&input);
-                queue.bytes += size(&input);
+        let first = queue.records.len();
+        queue.records.extend(inputs.map(|input| Queued { input, leader_epoch, timestamp_ms: 0 }));
+        if has_several {
+            for queued in queue.records.range_mut(first..) {
+                queued.timestamp_ms = timestamp_of(&queued.input);
+                queue.bytes += size(&queued.input);
             }
-            queue.records.push_back(Queued { input, leader_epoch, timestamp_ms });
         }
     }
 
@@ -181,12 +181,33 @@ impl InputQueues {
 
     /// The next record to process, with its leader epoch; `None` when there is none, or the task
     /// has to wait.
+    #[inline]
     pub(crate) fn next(&mut self, now_ms: i64) -> Option<(Input, Option<i32>)> {
+        let input = match self.queues[..] {
+            [Queue { lanes: None, .. }] => 0,
+            _ => self.select(now_ms)?,
+        };
+        let (has_several, queue) = (self.has_several(), &mut self.queues[input]);
+        if let Some(lanes) = &mut queue.lanes {
+            return lanes.pop();
+        }
+        if has_several {
+            queue.bytes -= size(&queue.records.front()?.input);
+        }
+        queue.records.pop_front().map(|queued| (queued.input, queued.leader_epoch))
+    }
+
+    /// Returns the index of the queue with the next record.
+    fn select(&mut self, now_ms: i64) -> Option<usize> {
         let (has_several, max_idle_ms) = (self.has_several(), self.max_idle_ms);
-        let heads = self.queues.iter().enumerate().filter_map(|(input, queue)| {
-            queue.peek().map(|(time_ms, offset)| (time_ms, queue.yields_ties, input, offset))
-        });
-        let next = heads.min().map(|(_, _, input, offset)| (input, offset));
+        let (mut next, mut lowest) = (None, (i64::MAX, true));
+        for (input, queue) in self.queues.iter().enumerate() {
+            if let Some((time_ms, offset)) = queue.peek()
+                && (next.is_none() || (time_ms, queue.yields_ties) < lowest)
+            {
+                (next, lowest) = (Some((input, offset)), (time_ms, queue.yields_ties));
+            }
+        }
         let mut must_wait = false;
         for queue in &mut self.queues {
             must_wait |= match &mut queue.lanes {
@@ -194,16 +215,7 @@ impl InputQueues {
                 None => has_several && max_idle_ms >= 0 && queue.is_waited_for(max_idle_ms, now_ms),
             };
         }
-        let (input, _) = next.filter(|_| !must_wait)?;
-        let queue = &mut self.queues[input];
-        if let Some(lanes) = &mut queue.lanes {
-            return lanes.pop();
-        }
-        let Queued { input, leader_epoch, .. } = queue.records.pop_front()?;
-        if has_several {
-            queue.bytes -= size(&input);
-        }
-        Some((input, leader_epoch))
+        next.filter(|_| !must_wait).map(|(input, _)| input)
     }
 
     /// The partitions that are to be paused (true) or resumed (false) now.

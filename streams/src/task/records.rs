@@ -24,10 +24,19 @@ impl Input {
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        let length = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
-        let headers = self.headers.iter().map(|(name, value)| name.len() + length(value));
-        length(&self.key) + length(&self.value) + headers.sum::<usize>()
+        record_bytes(&self.key, &self.value, &self.headers)
     }
+}
+
+#[inline]
+pub(crate) fn record_bytes(
+    key: &Option<Bytes>,
+    value: &Option<Bytes>,
+    headers: &[(Str, Option<Bytes>)],
+) -> usize {
+    let length = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
+    let headers = headers.iter().map(|(name, value)| name.len() + length(value));
+    length(key) + length(value) + headers.sum::<usize>()
 }
 
 /// A record to send.

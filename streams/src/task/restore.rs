@@ -293,6 +293,8 @@ impl Restoring {
             claimed: false,
             compensates,
             moved: false,
+            current: Default::default(),
+            origin: Default::default(),
             leader_epoch: UNKNOWN,
             counters: TaskCounters::default(),
             handlers: self.handlers,
@@ -302,6 +304,7 @@ impl Restoring {
             max_result_bytes: self.max_result_bytes,
             max_timestamp_ahead_ms: None,
             unfinished: None,
+            arena: Default::default(),
             cache: super::cache::Cache::default(),
             event_time: super::event_time::EventTime::default(),
         }

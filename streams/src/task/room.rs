@@ -16,6 +16,7 @@ impl Room {
     }
 
     /// Charges a result's key and value `bytes`. Fails if the limit is exceeded.
+    #[inline]
     pub(crate) fn take(&mut self, bytes: usize) -> Result<(), String> {
         self.taken_bytes = self.taken_bytes.saturating_add(size_of::<super::Output>() + bytes);
         if self.is_exceeded() {

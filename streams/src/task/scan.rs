@@ -1,8 +1,8 @@
 //! Range scans across the committed and the uncommitted rows of a store.
 
 use super::TaskStores;
+use super::row_cache::Change;
 use super::stores::split;
-use super::uncommitted::Change;
 use crate::store::{KeyRange, StoreError};
 use bytes::Bytes;
 
@@ -17,15 +17,25 @@ pub(crate) struct RawRow {
     pub timestamp_ms: i64,
 }
 
+/// The rows of its range that a scan must see correctly.
+#[derive(Clone, Copy, Debug)]
+enum Scope {
+    All,
+    Committed,
+    /// The windows of the record key with this length.
+    Key(usize),
+}
+
 /// A paged range scan. It borrows nothing, so the store may be written during the scan. Rows
 /// already returned may be changed or removed. Whether changes to later rows are visible is
 /// unspecified.
 #[derive(Debug)]
 pub(crate) struct Scan {
     store: usize,
+    scope: Scope,
     /// The range that is still unread.
     rest: Option<KeyRange>,
-    page: std::vec::IntoIter<RawRow>,
+    page: std::vec::IntoIter<(Bytes, Change)>,
     page_rows: usize,
     max_page_rows: usize,
 }
@@ -35,11 +45,23 @@ impl Scan {
     pub(crate) fn new(store: usize, range: KeyRange) -> Scan {
         Scan {
             store,
+            scope: Scope::All,
             rest: Some(range),
             page: Vec::new().into_iter(),
             page_rows: FIRST_PAGE_ROWS,
             max_page_rows: MAX_PAGE_ROWS,
         }
+    }
+
+    /// Ignores uncommitted changes.
+    pub(crate) fn committed(self) -> Scan {
+        Scan { scope: Scope::Committed, ..self }
+    }
+
+    /// Scans the windows or sessions of the record key with which both bounds start. The caller
+    /// must skip the rows of other keys, which may be stale.
+    pub(crate) fn of_key(self, key_bytes: usize) -> Scan {
+        Scan { scope: Scope::Key(key_bytes), ..self }
     }
 
     /// Disables read-ahead, for scans that often stop at the first row.
@@ -58,8 +80,10 @@ impl Scan {
 
     pub(crate) fn next(&mut self, stores: &mut TaskStores) -> Result<Option<RawRow>, StoreError> {
         loop {
-            if let Some(row) = self.page.next() {
-                return Ok(Some(row));
+            for (key, (value, timestamp_ms)) in self.page.by_ref() {
+                if let Some(value) = value {
+                    return Ok(Some(RawRow { key, value, timestamp_ms }));
+                }
             }
             let Some(range) = self.rest.take().filter(|range| !range.is_empty()) else {
                 return Ok(None);
@@ -75,8 +99,16 @@ impl Scan {
         mut range: KeyRange,
     ) -> Result<(), StoreError> {
         let limit = self.page_rows;
-        let mut rows: Vec<(Bytes, Change)> = stores.uncommitted_range(self.store, &range, limit);
-        let committed = stores.committed().range(self.store, &range, limit)?;
+        let (mut rows, needs_engine) = match self.scope {
+            Scope::All => (stores.cache(self.store).dirty_range(&range, limit), true),
+            Scope::Committed => (Vec::new(), true),
+            Scope::Key(bytes) => stores.cache(self.store).window_range(bytes, &range, limit),
+        };
+        let committed = match needs_engine {
+            true => stores.committed().range(self.store, &range, limit)?,
+            false => Vec::new(),
+        };
+        let needs_merge = !rows.is_empty() && !committed.is_empty();
         // A side that filled its page may have more rows, so end the page where the first such side
         // ends.
         let ends =
@@ -86,16 +118,13 @@ impl Scan {
             let (value, timestamp_ms) = split(stores.name(self.store), stored)?;
             rows.push((key, (Some(value), timestamp_ms)));
         }
-        // The stable sort puts a key's uncommitted row first, so it wins.
-        rows.sort_by(|a, b| range.order(&a.0, &b.0));
-        rows.dedup_by(|a, b| a.0 == b.0);
-        let page = rows
-            .into_iter()
-            .take_while(|(key, _)| end.as_ref().is_none_or(|end| range.order(key, end).is_le()))
-            .filter_map(|(key, (value, timestamp_ms))| {
-                Some(RawRow { key, value: value?, timestamp_ms })
-            });
-        self.page = page.collect::<Vec<_>>().into_iter();
+        if needs_merge {
+            // The stable sort puts a key's cached row first, so it wins.
+            rows.sort_by(|a, b| range.order(&a.0, &b.0));
+            rows.dedup_by(|a, b| a.0 == b.0);
+            rows.retain(|(key, _)| end.as_ref().is_none_or(|end| range.order(key, end).is_le()));
+        }
+        self.page = rows.into_iter();
         if let Some(end) = end {
             range.continue_after(end);
             self.rest = Some(range);

@@ -4,7 +4,7 @@ use super::effects::{JsonText, TopicFormat};
 use super::process::origin_of;
 use super::{Input, ORIGIN_HEADER, change};
 use crate::json::LayoutReader;
-use crate::record::{Headers, Record};
+use crate::record::Record;
 use crate::topology::TimestampExtractor;
 use crate::watermark::WATERMARK_HEADER;
 use crate::{Serde, SerdeError, Value};
@@ -23,25 +23,25 @@ impl Source {
         self.format.value.serde() == Serde::Json && !self.format.changes
     }
 
-    /// Deserializes `input`. The error names the invalid part.
+    /// Deserializes `input` into a default `record`. The error names the invalid part.
     #[inline]
-    pub(super) fn read(&self, input: &Input) -> Result<Record, String> {
+    pub(super) fn read(&self, input: &Input, record: &mut Record) -> Result<(), String> {
         let format = &self.format;
-        let key = format.key.read(input.key.as_ref()).map_err(|e| format!("its key: {e}"))?;
-        let (old, value) = self.read_value(input).map_err(|e| format!("its value: {e}"))?;
+        record.key = format.key.read(input.key.as_ref()).map_err(|e| format!("its key: {e}"))?;
+        (record.old, record.value) =
+            self.read_value(input).map_err(|e| format!("its value: {e}"))?;
         let is_users = |(name, _): &&(Str, _)| {
             !format.internal || (*name != ORIGIN_HEADER && *name != WATERMARK_HEADER)
         };
-        let headers: Headers = match input.headers.iter().any(|header| is_users(&header)) {
-            true => input.headers.iter().filter(is_users).cloned().collect(),
-            false => Headers::default(),
-        };
-        let mut record = Record { key, value, old, timestamp_ms: input.timestamp_ms, headers };
+        if input.headers.iter().any(|header| is_users(&header)) {
+            record.headers = input.headers.iter().filter(is_users).cloned().collect();
+        }
+        record.timestamp_ms = input.timestamp_ms;
         if let Some(extract) = &self.timestamp {
-            let extracted = extract(&record, &origin_of(Some(input)));
+            let extracted = extract(record, &origin_of(Some(input)));
             record.timestamp_ms = extracted.map_err(|e| format!("its timestamp: {e}"))?;
         }
-        Ok(record)
+        Ok(())
     }
 
     /// Returns the old and new values.

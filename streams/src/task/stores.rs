@@ -2,14 +2,14 @@
 //! the typed views.
 
 mod rows;
+#[cfg(test)]
+mod tests;
 
-use super::parsed::Parsed;
-use super::recent::Recent;
-use super::uncommitted::{self, Uncommitted};
+use super::row_cache::RowCache;
 use super::variables::Variables;
 use crate::processor::{ProcessError, Retention};
 use crate::store::changelog::Change;
-use crate::store::{GlobalStores, KeyRange, StateStore, StoreError, Write};
+use crate::store::{GlobalStores, KeyRange, StateStore, StoreError};
 use crate::topology::{StoreDefinition, StoreKind, StoreSpec};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use protocol::Str;
@@ -17,16 +17,22 @@ use std::cell::RefCell;
 
 /// Stored values start with a big-endian millisecond timestamp, as in Kafka's timestamped stores.
 const TIMESTAMP_BYTES: usize = 8;
+/// Size of the row caches until a worker assigns the task its share.
+const DEFAULT_CACHE_BYTES: usize = 256 * 1024;
+/// The summaries of evicted rows take this fraction of the caches' size.
+const FILTER_FRACTION: usize = 8;
+/// An eviction also visits the uncommitted rows. To amortize that, the caches may always grow to
+/// this fraction of them.
+const DIRTY_FRACTION: usize = 8;
 
 #[derive(Debug)]
 pub(crate) struct TaskStores {
     definitions: Vec<StoreDefinition>,
     specs: Vec<StoreSpec>,
     engine: Box<dyn StateStore>,
-    uncommitted: Vec<Uncommitted>,
-    recent: RefCell<Recent>,
-    parsed: RefCell<Parsed>,
-    dirty_bytes: usize,
+    /// One per store.
+    caches: RefCell<Vec<RowCache>>,
+    max_cache_bytes: usize,
     /// Maximum size of a row's key and value, so that it fits in the changelog.
     max_row_bytes: usize,
     pub variables: Variables,
@@ -48,14 +54,12 @@ impl TaskStores {
         let mut variables = Variables::default();
         TaskStores {
             specs: definitions.iter().map(StoreDefinition::spec).collect(),
-            uncommitted: definitions.iter().map(|_| Uncommitted::default()).collect(),
+            caches: RefCell::new(definitions.iter().map(RowCache::new).collect()),
             retentions: definitions.iter().map(|d| Retention::new(d, &mut variables)).collect(),
             go_by_time: definitions.iter().any(|store| store.kind != StoreKind::KeyValue),
             definitions,
             engine,
-            recent: RefCell::default(),
-            parsed: RefCell::default(),
-            dirty_bytes: 0,
+            max_cache_bytes: DEFAULT_CACHE_BYTES,
             max_row_bytes,
             variables,
             globals: None,
@@ -74,14 +78,16 @@ impl TaskStores {
         &self.specs
     }
 
+    #[inline]
     pub(crate) fn definition(&self, store: usize) -> Result<&StoreDefinition, ProcessError> {
         let missing = || ProcessError::Record(format!("there is no store number {store}"));
         self.definitions.get(store).ok_or_else(missing)
     }
 
-    /// Returns the engine for direct writes.
+    /// Returns the engine for direct writes. There must be no uncommitted rows.
     pub(crate) fn engine(&mut self) -> &mut dyn StateStore {
-        self.recent.get_mut().clear();
+        debug_assert_eq!(self.dirty_bytes(), 0);
+        self.roll_back();
         &mut *self.engine
     }
 
@@ -89,31 +95,67 @@ impl TaskStores {
         &*self.engine
     }
 
-    pub(super) fn set_recent_max_bytes(&mut self, bytes: usize) {
-        self.recent.get_mut().max_bytes = bytes;
+    pub(super) fn cache(&mut self, store: usize) -> &mut RowCache {
+        &mut self.caches.get_mut()[store]
+    }
+
+    pub(super) fn set_row_cache_bytes(&mut self, bytes: usize) {
+        self.max_cache_bytes = bytes;
+        self.evict(&mut self.caches.borrow_mut());
+    }
+
+    /// Shrinks the largest caches until all fit.
+    fn evict(&self, caches: &mut [RowCache]) {
+        let (stores, filter_bytes) = (caches.len(), self.max_cache_bytes / FILTER_FRACTION);
+        let dirty_bytes: usize = caches.iter().map(RowCache::dirty_bytes).sum();
+        let max_bytes = (self.max_cache_bytes - filter_bytes).max(dirty_bytes / DIRTY_FRACTION);
+        while caches.iter().map(RowCache::evictable_bytes).sum::<usize>() > max_bytes
+            && let Some(largest) = caches.iter_mut().max_by_key(|cache| cache.evictable_bytes())
+        {
+            largest.evict(filter_bytes / stores);
+        }
+    }
+
+    pub(super) fn drop_idle_values(&mut self) {
+        self.caches.get_mut().iter_mut().for_each(RowCache::drop_idle_values);
+    }
+
+    /// Returns whether the store has no committed rows. If so, reads no longer need the engine.
+    pub(super) fn check_empty(&mut self, store: usize) -> Result<bool, StoreError> {
+        let is_empty = self.engine.range(store, &KeyRange::new(..), 1)?.is_empty();
+        if is_empty {
+            self.finish_sweep(store);
+        }
+        Ok(is_empty)
+    }
+
+    /// See [`RowCache::expire`].
+    pub(crate) fn expire_cached(&mut self, store: usize, oldest_ms: i64, now_ms: i64) -> bool {
+        self.cache(store).expire(oldest_ms, now_ms)
+    }
+
+    /// See [`RowCache::note_swept`].
+    pub(crate) fn note_swept(&mut self, store: usize, key: &[u8]) {
+        self.cache(store).note_swept(key);
+    }
+
+    /// See [`RowCache::finish_sweep`].
+    pub(crate) fn finish_sweep(&mut self, store: usize) {
+        self.cache(store).finish_sweep();
     }
 
     pub(crate) fn dirty_bytes(&self) -> usize {
-        self.dirty_bytes
+        self.caches.borrow().iter().map(RowCache::dirty_bytes).sum()
     }
 
-    pub(super) fn uncommitted_range(
-        &mut self,
-        store: usize,
-        range: &KeyRange,
-        limit: usize,
-    ) -> Vec<(Bytes, uncommitted::Change)> {
-        self.uncommitted.get_mut(store).map(|rows| rows.range(range, limit)).unwrap_or_default()
-    }
-
-    pub(crate) fn changes(&self) -> Vec<Change> {
+    pub(crate) fn changes(&mut self) -> Vec<Change> {
         let mut changes = Vec::new();
-        for (store, rows) in self.uncommitted.iter().enumerate() {
-            changes.extend(rows.iter().map(|(key, (value, timestamp_ms))| Change {
+        for (store, cache) in self.caches.get_mut().iter_mut().enumerate() {
+            changes.extend(cache.changes().map(|(key, (value, timestamp_ms))| Change {
                 store,
-                key: key.clone(),
-                value: value.clone(),
-                timestamp_ms: *timestamp_ms,
+                key,
+                value,
+                timestamp_ms,
             }));
         }
         changes
@@ -131,20 +173,17 @@ impl TaskStores {
 
     /// Writes all changes and the metadata of every store in one batch.
     pub(crate) fn commit(&mut self, meta: Vec<Bytes>) -> Result<(), StoreError> {
-        let mut writes: Vec<Write> = Vec::new();
-        for (store, rows) in self.uncommitted.iter_mut().enumerate() {
-            for (key, change) in rows.take() {
-                self.recent.get_mut().update(store, &key, &change);
-                writes.push((store, key, change.0.map(|value| stored(&value, change.1))));
-            }
-        }
-        self.dirty_bytes = 0;
-        self.engine.commit(writes, Some(meta)).inspect_err(|_| self.recent.get_mut().clear())
+        let mut rows: Vec<_> = self.caches.get_mut().iter_mut().map(RowCache::commit).collect();
+        self.evict(&mut self.caches.borrow_mut());
+        self.engine.commit_rows(&mut rows, Some(meta)).inspect_err(|_| self.roll_back())
     }
 
+    /// Discards all rows in memory, and all knowledge about the engine's.
     pub(crate) fn roll_back(&mut self) {
-        self.uncommitted.iter_mut().for_each(|rows| drop(rows.take()));
-        self.dirty_bytes = 0;
+        for (cache, store) in self.caches.get_mut().iter_mut().zip(&self.definitions) {
+            *cache = RowCache::new(store);
+        }
+        self.retentions.iter_mut().for_each(Retention::cancel_sweep);
     }
 }
 

@@ -83,6 +83,7 @@ impl Timers {
 
     /// Returns the most overdue timer and its node, and reschedules it after `now_ms`, skipping
     /// missed firings.
+    #[inline]
     pub(crate) fn take_due(&mut self, clock: Clock, now_ms: i64) -> Option<(usize, Timer)> {
         let of_clock = self.entries.iter_mut().filter(|entry| entry.clock == clock);
         // A timer at `i64::MAX` cannot be rescheduled.

@@ -90,12 +90,10 @@ impl GraphBuilder {
 
 /// Drops records without a key, which belong to no group or row.
 fn require_key() -> Supplier {
-    processor::supply(|context, record| {
+    processor::in_place(|context, record| {
         if record.key.is_null() {
             context.drop_record();
-        } else {
-            context.forward(record);
         }
-        Ok(())
+        Ok(!record.key.is_null())
     })
 }

@@ -37,6 +37,17 @@ pub enum StoreKind {
     Session { retention_ms: i64 },
 }
 
+impl StoreKind {
+    /// Returns the length of the window or session at the end of a row's key.
+    pub(crate) fn window_bytes(self) -> usize {
+        match self {
+            StoreKind::KeyValue | StoreKind::Versioned { .. } => 0,
+            StoreKind::Window { .. } => size_of::<i64>() + size_of::<u32>(),
+            StoreKind::Session { .. } => 2 * size_of::<i64>(),
+        }
+    }
+}
+
 impl StoreDefinition {
     pub fn new(
         name: &str,

@@ -97,7 +97,7 @@ pub(crate) struct Lanes {
     heads: BinaryHeap<Reverse<(i64, i32)>>,
     /// For each input of the task, the offset before which no lane holds its records back. Cleared
     /// whenever that can decrease.
-    released: BTreeMap<usize, i64>,
+    released: Vec<i64>,
     max_lane_bytes: usize,
     /// The consumer's next offset.
     position: i64,
@@ -118,7 +118,7 @@ impl Lanes {
             max_lane_bytes: max_bytes / lanes.len().max(1),
             lanes,
             heads: BinaryHeap::new(),
-            released: BTreeMap::new(),
+            released: Vec::new(),
             position: 0,
             frontier: 0,
             awaited: None,
@@ -220,7 +220,7 @@ impl Lanes {
     /// index and offset of the task's earliest queued record.
     pub(crate) fn holds_back(&mut self, next: Option<(usize, i64)>) -> bool {
         let (input, offset) = next.unwrap_or((self.input, i64::MAX));
-        if self.released.get(&input).is_some_and(|limit| offset < *limit) {
+        if self.released.get(input).is_some_and(|limit| offset < *limit) {
             self.awaited = None;
             return false;
         }
@@ -237,7 +237,8 @@ impl Lanes {
             (offset >= limit).then_some((unread, *writer))
         });
         self.awaited = awaited.min().map(|(_, writer)| writer);
-        self.released.insert(input, released);
+        self.released.resize(self.released.len().max(input + 1), i64::MIN);
+        self.released[input] = released;
         self.awaited.is_some()
     }
 

@@ -78,6 +78,7 @@ impl Stamper {
         } else if timestamp_ms <= max_ms {
             (stamp.watermark_ms, stamp.is_tentative) = (stamp.watermark_ms.max(timestamp_ms), true);
         }
+        output.headers.reserve_exact(1);
         output.headers.push(self.stamp.header());
     }
 

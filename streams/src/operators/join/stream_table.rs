@@ -3,26 +3,25 @@
 
 use super::{JoinError, Joiner, Kind, Operand, Side, grace};
 use crate::operators::millis;
-use crate::processor::{Lookup, TableView, supply};
-use crate::record::Record;
+use crate::processor::{Lookup, TableView, in_place};
 use crate::topology::{GraphBuilder, NodeId, Supplier};
 use crate::{Datum, KStream, KTable};
 use std::time::Duration;
 
 fn look_up(table: TableView, joiner: Joiner) -> Supplier {
-    supply(move |context, record| {
+    in_place(move |context, record| {
         if record.value.is_null() || (record.key.is_null() && joiner.kind == Kind::Inner) {
             context.drop_record();
-            return Ok(());
+            return Ok(false);
         }
         let row = Lookup { first_store: 0, key: &record.key, as_of_ms: Some(record.timestamp_ms) };
         let row = if record.key.is_null() { None } else { table.get(context, row)? };
         let row = row.map(|(value, _)| value).unwrap_or_default();
-        if joiner.has_result(&record.value, &row) {
-            let value = joiner.join(&record.key, (&record.value, &row))?;
-            context.forward(Record { value, ..record });
+        let has_result = joiner.has_result(&record.value, &row);
+        if has_result {
+            record.value = joiner.join(&record.key, (&record.value, &row))?;
         }
-        Ok(())
+        Ok(has_result)
     })
 }
 

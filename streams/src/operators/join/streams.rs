@@ -3,16 +3,15 @@
 use super::buffer::Buffer;
 use super::pairs::Pairs;
 use super::{JoinWindows, Joiner, Kind, Operand, Side};
-use crate::processor::supply;
-use crate::record::Record;
+use crate::processor::in_place;
 use crate::topology::{GraphBuilder, NodeId, StoreDefinition, Supplier};
 use crate::{Datum, KStream, Type, Value};
 
 fn join_pairs(joiner: Joiner) -> Supplier {
-    supply(move |context, record| {
-        let value = joiner.join(&record.key, (&record.value, &record.old))?;
-        context.forward(Record { value, old: Value::Null, ..record });
-        Ok(())
+    in_place(move |_, record| {
+        record.value = joiner.join(&record.key, (&record.value, &record.old))?;
+        record.old = Value::Null;
+        Ok(true)
     })
 }
 

@@ -3,7 +3,7 @@
 use super::{EmitStrategy, TimeWindows, WindowedGroups, Windows, session, sliding, time, zoned};
 use crate::operators::Aggregation;
 use crate::operators::time_queue::{Queued, TimeQueue};
-use crate::processor::HeldRecord;
+use crate::processor::{Forwarded, HeldRecord};
 use crate::record::{Headers, Record};
 use crate::{Context, ProcessError, Processor, Value, Variable, Window};
 use bytes::{Buf, Bytes};
@@ -38,6 +38,7 @@ impl Arrival<'_> {
     }
 
     /// Adds the record to a window's aggregate and updates its timestamp.
+    #[inline]
     pub(super) fn update(
         &self,
         window: Window,
@@ -155,11 +156,13 @@ impl WindowAggregate {
         // As in Kafka, the updates of sessions have no headers.
         let is_session = matches!(self.windows, Windows::Session(_));
         let headers = if is_session { Headers::default() } else { record.headers };
-        for Update { window, old, value, timestamp_ms } in self.updates.drain(..) {
-            let key = record.key.clone();
-            let update = Record { key, value, old, timestamp_ms, headers: headers.clone() };
-            context.forward_in(window, update);
-        }
+        context.out.extend(self.updates.drain(..).map(
+            |Update { window, old, value, timestamp_ms }| {
+                let (key, headers) = (record.key.clone(), headers.clone());
+                let record = Some(Record { key, value, old, timestamp_ms, headers });
+                Forwarded { record, window: Some(window), child: None, held: None }
+            },
+        ));
     }
 }
 

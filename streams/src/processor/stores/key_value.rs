@@ -17,6 +17,7 @@ pub struct KeyValueStore<'a> {
 }
 
 impl<'a> KeyValueStore<'a> {
+    #[inline]
     pub(crate) fn new(stores: &'a mut TaskStores, store: usize) -> Result<Self, ProcessError> {
         match stores.definition(store)? {
             found if found.kind == StoreKind::KeyValue => Ok(KeyValueStore { stores, store }),

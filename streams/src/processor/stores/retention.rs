@@ -1,9 +1,9 @@
 //! Row expiry in stores with a retention period.
 //!
 //! A row expires, and becomes invisible, once the store has a row that is newer by the retention
-//! period. An incremental sweep removes it: each put checks a few rows, so the cost is independent
-//! of store size. Removals are written to the changelog, which therefore needs only compaction and
-//! never loses a commit to broker retention.
+//! period. Windows in memory are removed in one pass. An incremental sweep removes the other rows:
+//! each put checks a few, so the cost is independent of store size. Removals are written to the
+//! changelog, which therefore needs only compaction and never loses a commit to broker retention.
 
 use super::{KeyParts, versioned};
 use crate::processor::ProcessError;
@@ -81,6 +81,7 @@ impl Retention {
     }
 
     /// Advances the store's time to a new row's non-negative time, and continues the sweep.
+    #[inline]
     pub(super) fn after_put(
         stores: &mut TaskStores,
         store: usize,
@@ -88,15 +89,34 @@ impl Retention {
     ) -> Result<(), ProcessError> {
         let Some(retention) = stores.retentions.get_mut(store) else { return Ok(()) };
         let newest_ms = stores.variables.raise(retention.newest, time_ms);
-        let Some(mut sweep) = retention.take_sweep(store, newest_ms) else { return Ok(()) };
+        match retention.is_sweep_due(newest_ms) {
+            true => Retention::sweep(stores, store, newest_ms),
+            false => Ok(()),
+        }
+    }
+
+    fn sweep(stores: &mut TaskStores, store: usize, newest_ms: i64) -> Result<(), ProcessError> {
         let oldest_ms = Retention::oldest_ms(stores, store);
+        let has_windows = stores.definition(store)?.kind.window_bytes() > 0;
+        let all = || Scan::new(store, KeyRange::new(..)).in_short_pages();
+        let mut sweep = match stores.retentions[store].sweep.take() {
+            Some(sweep) => sweep,
+            None if !has_windows => all(),
+            None if stores.expire_cached(store, oldest_ms, newest_ms) => all().committed(),
+            None => return Ok(()),
+        };
         for _ in 0..SWEPT_ROWS_PER_PUT {
-            let Some(row) = sweep.next(stores)? else { return Ok(()) };
+            let Some(row) = sweep.next(stores)? else {
+                stores.finish_sweep(store);
+                return Ok(());
+            };
             let parts = KeyParts::of(stores.definition(store)?, &row.key);
             if parts.is_some_and(|parts| parts.time_ms < oldest_ms)
                 || versioned::is_expired_deletion(stores, store, &row.key, oldest_ms)?
             {
                 stores.put_raw(store, &row.key, None, newest_ms)?;
+            } else {
+                stores.note_swept(store, &row.key);
             }
         }
         if let Some(retention) = stores.retentions.get_mut(store) {
@@ -105,21 +125,26 @@ impl Retention {
         Ok(())
     }
 
-    /// Returns the current sweep, or starts one if half the retention has passed. A new task always
-    /// starts one, since its predecessors may have been too short-lived to sweep.
-    fn take_sweep(&mut self, store: usize, newest_ms: i64) -> Option<Scan> {
+    pub(crate) fn cancel_sweep(&mut self) {
+        self.sweep = None;
+    }
+
+    /// Counts a put, and returns whether a sweep is running or half the retention has passed. A new
+    /// task always starts one, since its predecessors may have been too short-lived to sweep.
+    fn is_sweep_due(&mut self, newest_ms: i64) -> bool {
         self.puts += 1;
         if self.sweep.is_some() || self.puts < self.next_sweep_puts {
-            return self.sweep.take();
+            return self.sweep.is_some();
         }
-        let interval_ms = (self.retention_ms? / 2).max(MIN_SWEEP_INTERVAL_MS);
+        let Some(retention_ms) = self.retention_ms else { return false };
+        let interval_ms = (retention_ms / 2).max(MIN_SWEEP_INTERVAL_MS);
         if self.swept_ms.is_some_and(|swept_ms| newest_ms - swept_ms < interval_ms) {
-            return None;
+            return false;
         }
         self.swept_ms = Some(newest_ms);
         self.next_sweep_puts =
             self.puts + (self.puts / TOMBSTONES_PER_PUT).min(MAX_PUTS_BETWEEN_SWEEPS);
-        Some(Scan::new(store, KeyRange::new(..)).in_short_pages())
+        true
     }
 }
 
@@ -135,8 +160,7 @@ mod tests {
         for puts in [2_000, 200_000] {
             let mut retention = Retention::new(&store, &mut Variables::default());
             // A sweep visits at most one tombstone for each earlier put.
-            let visited: i64 =
-                (0..puts).filter(|put| retention.take_sweep(0, put * 50).is_some()).sum();
+            let visited: i64 = (0..puts).filter(|put| retention.is_sweep_due(put * 50)).sum();
             assert!((puts..6 * puts).contains(&visited), "{visited} for {puts} puts");
         }
     }

@@ -16,7 +16,7 @@ pub(super) struct RowKey {
 
 impl RowKey {
     /// Serializes the non-null `key` in `format`.
-    #[inline]
+    #[inline(always)]
     pub(super) fn new(format: &Format, key: &Value) -> Result<RowKey, FormatError> {
         let mut bytes = RowKey { length: 0, short: [0; SHORT_BYTES], long: Vec::new() };
         match (format.serde(), key) {

@@ -98,7 +98,7 @@ impl<'a> SessionStore<'a> {
         Ok(Rows {
             last_bytes: 0,
             // Each session extension leaves a tombstone, and read-ahead would scan them all.
-            scan: rows.scan.without_reading_ahead(),
+            scan: rows.scan.of_key(key.len()).without_reading_ahead(),
             key_bytes: Some(key.len()),
             times_ms: first_end_ms..=last_end_ms,
             last_start_ms: *times_ms.end(),

@@ -5,7 +5,7 @@ use super::row_key::RowKey;
 use super::{KeyParts, Retention, Rows, null_key, wrong_kind};
 use crate::processor::ProcessError;
 use crate::store::KeyRange;
-use crate::task::TaskStores;
+use crate::task::{Scan, TaskStores};
 use crate::topology::StoreKind;
 use crate::{Value, Window};
 use bytes::{Buf, Bytes};
@@ -22,6 +22,7 @@ pub struct WindowStore<'a> {
 }
 
 impl<'a> WindowStore<'a> {
+    #[inline]
     pub(crate) fn new(stores: &'a mut TaskStores, store: usize) -> Result<Self, ProcessError> {
         let found = stores.definition(store)?;
         match found.kind {
@@ -99,12 +100,19 @@ impl<'a> WindowStore<'a> {
         descending: bool,
     ) -> Result<Rows, ProcessError> {
         let (mut low, mut high) = (self.key(key)?, self.key(key)?);
-        let (key_bytes, times_ms) = (Some(low.len()), self.retained(starts_ms));
+        let (key_bytes, times_ms) = (low.len(), self.retained(starts_ms));
         append_window(&mut low, *times_ms.start(), 0);
         append_window(&mut high, (*times_ms.end()).max(0), u32::MAX);
         let keys = Bytes::copy_from_slice(&low)..=Bytes::copy_from_slice(&high);
         let range = KeyRange { descending, ..KeyRange::new(keys) };
-        Ok(Rows { key_bytes, times_ms, ..Rows::new(self.store, range) })
+        let scan = Scan::new(self.store, range).of_key(key_bytes);
+        Ok(Rows {
+            scan,
+            key_bytes: Some(key_bytes),
+            times_ms,
+            last_start_ms: i64::MAX,
+            last_bytes: 0,
+        })
     }
 
     /// Returns the prefix shared by all rows of `key`.

@@ -13,7 +13,7 @@ use fjall::{Database, Keyspace, PersistMode};
 
 const NEVER_CLEARED: &[u8] = &[0, 0];
 /// Smaller loads are cheaper in the journal than in a separate file.
-const MIN_TABLE_BYTES: usize = 1024 * 1024;
+pub(super) const MIN_TABLE_BYTES: usize = 1024 * 1024;
 
 pub(super) fn open_keyspace(database: &Database, name: &str) -> fjall::Result<Keyspace> {
     let mut is_new = false;
@@ -28,16 +28,18 @@ pub(super) fn open_keyspace(database: &Database, name: &str) -> fjall::Result<Ke
 }
 
 impl FjallTask {
-    pub(super) fn load_rows(
+    /// Ingests each list of at least `min_table_bytes`, and writes the others in one batch.
+    pub(super) fn write_rows(
         &self,
         rows: &mut [RestoredRows],
         meta: Option<Vec<Bytes>>,
+        min_table_bytes: usize,
     ) -> fjall::Result<()> {
         let mut batch = self.database.batch().durability(Some(PersistMode::Buffer));
         let mut buffer = Vec::new();
         for (store, (keyspace, rows)) in self.keyspaces.iter().zip(rows).enumerate() {
             let meta = meta.as_ref().and_then(|meta| meta.get(store));
-            if rows.bytes() >= MIN_TABLE_BYTES {
+            if rows.bytes() >= min_table_bytes {
                 wait_for_compaction(&self.database, keyspace, &self.stop)?;
                 if keyspace.contains_key(NEVER_CLEARED)? {
                     add_table(keyspace, rows, meta)?;

@@ -1,24 +1,31 @@
 //! Reads and writes single rows.
 
 use super::{TaskStores, split};
-use crate::Value;
 use crate::processor::ProcessError;
 use crate::store::changelog::NOW;
 use crate::store::{MAX_KEY_BYTES, StoreError};
-use crate::task::uncommitted::Change;
+use crate::task::row_cache::{Change, RowCache, Text};
+use crate::{Serde, Value};
 use bytes::Bytes;
-use std::borrow::Cow;
 
 impl TaskStores {
     /// The value and timestamp of a key.
+    #[inline]
     pub(crate) fn get_value(
         &self,
         store: usize,
         key: &[u8],
     ) -> Result<Option<(Value, i64)>, ProcessError> {
-        let (format, row) = (&self.definition(store)?.value, self.row(store, key)?);
-        let (Some(value), timestamp_ms) = &*row else { return Ok(None) };
-        Ok(Some((self.parsed.borrow_mut().read(format, (store, key), value)?, *timestamp_ms)))
+        let mut caches = self.caches.borrow_mut();
+        let cache = &mut caches[store];
+        let found = cache.find(key);
+        if let Some(row) = found.and_then(|index| cache.ready_value(index)) {
+            return Ok(Some(row));
+        }
+        let Some(index) = self.or_load(found, cache, store, key)? else { return Ok(None) };
+        let row = cache.parse(index);
+        self.evict(&mut caches);
+        Ok(row?)
     }
 
     /// Like [`TaskStores::get_value`], without deserializing.
@@ -27,18 +34,29 @@ impl TaskStores {
         store: usize,
         key: &[u8],
     ) -> Result<Option<(Bytes, i64)>, StoreError> {
-        let (value, timestamp_ms) = self.row(store, key)?.into_owned();
+        let mut caches = self.caches.borrow_mut();
+        let cache = &mut caches[store];
+        let Some(index) = self.or_load(cache.find(key), cache, store, key)? else {
+            return Ok(None);
+        };
+        let (value, timestamp_ms) = cache.change(index);
+        self.evict(&mut caches);
         Ok(value.map(|value| (value, timestamp_ms)))
     }
 
-    #[inline]
-    fn row(&self, store: usize, key: &[u8]) -> Result<Cow<'_, Change>, StoreError> {
-        let read = || self.read_committed(store, key);
-        Ok(match self.uncommitted.get(store).and_then(|rows| rows.get(key)) {
-            Some(change) => Cow::Borrowed(change),
-            None if key.len() > MAX_KEY_BYTES => Cow::Owned((None, NOW)),
-            None => Cow::Owned(self.recent.borrow_mut().get(store, key, read)?),
-        })
+    /// Loads a row that was not `found` in the cache, unless it is known to be absent.
+    fn or_load(
+        &self,
+        found: Option<usize>,
+        cache: &mut RowCache,
+        store: usize,
+        key: &[u8],
+    ) -> Result<Option<usize>, StoreError> {
+        if found.is_some() || key.len() > MAX_KEY_BYTES || !cache.may_be_stored(key) {
+            return Ok(found);
+        }
+        let (value, timestamp_ms) = self.read_committed(store, key)?;
+        Ok(Some(cache.load(key, Text::copy(value.as_deref()), timestamp_ms)))
     }
 
     pub(super) fn read_committed(&self, store: usize, key: &[u8]) -> Result<Change, StoreError> {
@@ -55,12 +73,22 @@ impl TaskStores {
         value: &Value,
         timestamp_ms: i64,
     ) -> Result<(), ProcessError> {
-        let format = &self.definition(store)?.value;
-        let text = self.parsed.borrow().text_of(format, (store, key), value);
-        match text {
-            Some(text) => self.put_own(store, key, (Some(text), timestamp_ms)),
-            None => self.put_raw(store, key, format.write(value)?, timestamp_ms),
-        }
+        let (format, cache) = (&self.definitions[store].value, &mut self.caches.get_mut()[store]);
+        let (found, max_bytes) = (cache.find(key), self.max_row_bytes.saturating_sub(key.len()));
+        let (text, length) = match (format.serde(), value) {
+            (Serde::Long, Value::Int(int)) => (Text::Word(int.to_be_bytes()), size_of::<i64>()),
+            _ if found.is_some_and(|row| cache.put_typed(row, value, timestamp_ms, max_bytes)) => {
+                self.evict(&mut self.caches.borrow_mut());
+                return Ok(());
+            }
+            _ => {
+                let text = format.write(value)?;
+                (Text::copy(text.as_deref()), text.map_or(0, |text| text.len()))
+            }
+        };
+        self.check_size(store, key.len(), length)?;
+        self.cache(store).put(key, found, text, timestamp_ms);
+        Ok(())
     }
 
     /// Puts a value, or with `None` removes the key.
@@ -71,32 +99,32 @@ impl TaskStores {
         value: Option<Bytes>,
         timestamp_ms: i64,
     ) -> Result<(), ProcessError> {
-        // A view would keep a whole fetch alive.
-        let value = value.map(|v| if v.is_unique() { v } else { Bytes::copy_from_slice(&v) });
-        self.put_own(store, key, (value, timestamp_ms))
-    }
-
-    fn put_own(&mut self, store: usize, key: &[u8], change: Change) -> Result<(), ProcessError> {
-        let length = change.0.as_ref().map_or(0, Bytes::len);
-        self.check_size(store, key.len(), length)?;
-        let is_new = self.uncommitted.get_mut(store).is_some_and(|rows| rows.put(key, change));
-        self.dirty_bytes += length + if is_new { key.len() } else { 0 };
+        self.check_size(store, key.len(), value.as_ref().map_or(0, Bytes::len))?;
+        let cache = self.cache(store);
+        let found = cache.find(key);
+        cache.put(key, found, Text::copy(value.as_deref()), timestamp_ms);
         Ok(())
     }
 
+    #[inline]
     fn check_size(&self, store: usize, key: usize, value: usize) -> Result<(), ProcessError> {
-        let (name, bytes, most) = (self.name(store), key + value, self.max_row_bytes);
-        if bytes > most {
-            return Err(ProcessError::Record(format!(
+        match key + value > self.max_row_bytes || key > MAX_KEY_BYTES {
+            true => Err(self.too_large(store, key, key + value)),
+            false => Ok(()),
+        }
+    }
+
+    #[cold]
+    fn too_large(&self, store: usize, key: usize, bytes: usize) -> ProcessError {
+        let (name, most) = (self.name(store), self.max_row_bytes);
+        ProcessError::Record(match bytes > most {
+            true => format!(
                 "its row in the store `{name}` would take {bytes} bytes, more than the {most} that processing.maxRecordBytes \
                  allows"
-            )));
-        }
-        if key > MAX_KEY_BYTES {
-            return Err(ProcessError::Record(format!(
+            ),
+            false => format!(
                 "its key in the store `{name}` would take {key} bytes; a key may have {MAX_KEY_BYTES}"
-            )));
-        }
-        Ok(())
+            ),
+        })
     }
 }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use protocol::Str;
-use streams::Value;
+use streams::{Map, Value};
 
 pub(crate) fn field<'a>(object: &'a Value, name: &str) -> &'a Value {
     match object {
@@ -26,6 +26,9 @@ pub(crate) fn kept(object: &Value, name: &'static str) -> (&'static str, Value) 
 }
 
 pub(crate) fn object<const N: usize>(fields: [(&'static str, Value); N]) -> Value {
-    let fields = fields.into_iter().map(|(name, value)| (Str::from_static(name), value));
-    Value::Map(Arc::new(fields.collect()))
+    let mut map = Map::new();
+    for (name, value) in fields {
+        map.insert(Str::from_static(name), value);
+    }
+    Value::Map(Arc::new(map))
 }
