@@ -105,7 +105,7 @@ fn typed_rows_have_the_values_and_errors_of_serialized_rows() {
             for time_ms in 0..2_000 {
                 fixture.disturb(&mut random);
                 let key = random_key(&mut random);
-                let expected: Option<(Bytes, i64)> = model.get(&key).cloned().flatten();
+                let expected: Option<(Bytes, i64)> = model.get(&key).cloned().unwrap_or_default();
                 let read = |(text, ms): (Bytes, i64)| (format.read(Some(&text)).unwrap(), ms);
                 let found = fixture.stores.get_value(0, &key).unwrap();
                 assert_eq!(found, expected.clone().map(read));
@@ -132,8 +132,8 @@ fn windows_and_sessions_match_a_map_and_expire() {
         for cache_bytes in CACHE_BYTES {
             let mut fixture = Fixture::new(kind, Serde::Long.into(), cache_bytes);
             let (mut random, mut model) = (Rng::with_seed(cache_bytes as u64), BTreeMap::new());
-            let mut oldest_ms = 0;
-            for step in 0..4_000 {
+            let mut oldest_ms = 0_i64;
+            for step in 0..4_000_i64 {
                 fixture.disturb(&mut random);
                 let id = random_key(&mut random);
                 let [time_ms, from_ms] = [(); 2].map(|()| (step / 4 + random.i64(0..50)) * 32);
