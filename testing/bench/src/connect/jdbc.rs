@@ -10,8 +10,8 @@ use super::orders::Orders;
 use super::{JSON_CONVERTER, MINIMAL_CONNECTOR};
 use crate::harness::Contender;
 
-const SOURCE_ROWS: u64 = 400_000;
-const SINK_ROWS: u64 = 150_000;
+const SOURCE_ROWS: u64 = 300_000;
+const SINK_ROWS: u64 = 120_000;
 
 pub(super) fn source(fixture: &Fixture) -> Result<Vec<Contender<'_>>> {
     let (database, topics) = (Database::start()?, &fixture.topics);

@@ -9,7 +9,7 @@ use super::orders::Orders;
 use crate::harness::Contender;
 use crate::topics::Topics;
 
-const RECORDS: u64 = 1_000_000;
+const RECORDS: u64 = 800_000;
 const BYTES_CONVERTER: &str = "org.apache.kafka.connect.converters.ByteArrayConverter";
 
 pub(super) fn contenders<'a>(

@@ -14,16 +14,25 @@ mod scaling;
 mod throughput;
 mod worker;
 
+use std::time::Duration;
+
 use self::fixture::Fixture;
 use crate::harness::{Bench, Kind, Workload};
 
+const CHARTED: [&str; 4] = ["word-count", "windowed-count", "table-join", "stream-join"];
+const WARM_UP_LIMIT: Duration = Duration::from_secs(20);
+/// For the first app of each shape, which runs much code that the JVM has not compiled yet.
+const FIRST_WARM_UP_LIMIT: Duration = Duration::from_secs(35);
+
 pub(crate) fn run(bench: &mut Bench) {
     let mut suite = bench.suite("streams", Fixture::start);
-    for row in &rows::ALL {
+    for (index, row) in rows::ALL.iter().enumerate() {
+        let is_first = rows::ALL[..index].iter().all(|earlier| earlier.shape != row.shape);
+        let limit = if is_first { FIRST_WARM_UP_LIMIT } else { WARM_UP_LIMIT };
         let guarantee = row.default_guarantee();
         let title = format!("{}, {}", row.title, guarantee.name());
-        let workload = Workload::new(format!("streams-{}", row.app), title);
-        let workload = if job::template(row.app).is_some() { workload.charted() } else { workload };
+        let workload = Workload::new(format!("streams-{}", row.app), title).warm_up_limit(limit);
+        let workload = if CHARTED.contains(&row.app) { workload.charted() } else { workload };
         suite.run(workload, |fixture| throughput::contenders(fixture, row, guarantee));
     }
     for row in &rows::ALL {

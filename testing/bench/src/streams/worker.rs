@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use serde::Deserialize;
 
 use super::job::{Guarantee, Job};
@@ -72,6 +72,8 @@ impl Worker {
     pub(super) fn jvm(environment: &Environment) -> Result<Self> {
         let (classes, port) = (environment.compile_java(&JAVA_SOURCES, &[])?, free_port()?);
         let mut command = environment.java(&[&classes])?;
+        // A killed JVM does not delete the native libraries that it has unpacked.
+        command.arg(format!("-Djava.io.tmpdir={}", classes.display()));
         command.args(["-Xms1G", "-Xmx1G", "Worker", &port.to_string()]);
         let process = Process::spawn(&mut command, &classes.join("output"))?;
         let worker = Self { process, address: format!("127.0.0.1:{port}") };
@@ -126,7 +128,7 @@ impl Worker {
                 return Ok(());
             }
             meter = next;
-            anyhow::bail!("the worker is {}", status.state)
+            bail!("the worker is {}", status.state)
         })?;
         Ok(meter)
     }
