@@ -67,13 +67,6 @@ impl<T> Inputs<T> {
     /// Copies both inputs and returns the difference, which excludes connector startup. Measuring
     /// from the first output instead would miss the work on records that are buffered by then.
     pub(super) fn measure(&self, copy: impl Fn(&T) -> Result<Round>) -> Result<Round> {
-        let (full, startup) = (copy(&self.full)?, copy(&self.single)?);
-        // In a very short round, the difference is mostly noise and can be negative.
-        let net = |full: f64, startup: f64| (full - startup).max(full / 2.0);
-        Ok(Round {
-            seconds: net(full.seconds, startup.seconds),
-            cpu_seconds: net(full.cpu_seconds, startup.cpu_seconds),
-            ..full
-        })
+        Ok(copy(&self.full)?.without(&copy(&self.single)?))
     }
 }

@@ -25,6 +25,17 @@ pub(crate) struct Round {
 }
 
 impl Round {
+    /// Subtracts the time of a round with almost no input. At least half remains, because the
+    /// difference is mostly noise if this round is very short too.
+    pub(crate) fn without(self, fixed_cost: &Self) -> Self {
+        let net = |total: f64, fixed: f64| (total - fixed).max(total / 2.0);
+        Self {
+            seconds: net(self.seconds, fixed_cost.seconds),
+            cpu_seconds: net(self.cpu_seconds, fixed_cost.cpu_seconds),
+            ..self
+        }
+    }
+
     pub(crate) fn per_second(&self) -> f64 {
         self.records as f64 / self.seconds
     }

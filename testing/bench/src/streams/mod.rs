@@ -20,7 +20,7 @@ use self::fixture::Fixture;
 use crate::harness::{Bench, Kind, Workload};
 
 const CHARTED: [&str; 4] = ["word-count", "windowed-count", "table-join", "stream-join"];
-const WARM_UP_LIMIT: Duration = Duration::from_secs(20);
+const WARM_UP_LIMIT: Duration = Duration::from_secs(18);
 /// For the first app of each shape, which runs much code that the JVM has not compiled yet.
 const FIRST_WARM_UP_LIMIT: Duration = Duration::from_secs(35);
 

@@ -14,6 +14,8 @@ use crate::harness::{Contender, Round};
 
 /// Without transactions, commits do not delay readers, so caches can merge updates for longer.
 const CACHING_COMMIT_INTERVAL_MS: u64 = 1_000;
+/// Just enough input to reach every task and store, some of which open on first use.
+const FIXED_COST_RECORDS: u64 = 200;
 
 /// Every round of every system must produce the same output.
 pub(super) fn contenders<'a>(
@@ -22,17 +24,25 @@ pub(super) fn contenders<'a>(
     guarantee: Guarantee,
 ) -> Result<Vec<Contender<'a>>> {
     let input = fixture.input(row.input, fixture.environment.scaled(row.records))?;
+    let minimal_input = fixture.input(row.input, FIXED_COST_RECORDS)?;
     let mut systems = vec![System::Rust, System::Declared, System::Kafka];
     systems.retain(|system| *system != System::Declared || job::template(row.app).is_some());
-    let first = Rc::new(OnceCell::new());
-    Ok(System::contenders(&systems, move |system| {
-        let mut job = fixture.job(row.app, guarantee, &input)?;
+    let run = move |system, input: &str| {
+        let mut job = fixture.job(row.app, guarantee, input)?;
         if guarantee == Guarantee::AtLeastOnce && row.shape != Shape::Stateless {
             job.commit_interval_ms = CACHING_COMMIT_INTERVAL_MS;
         }
-        let (round, output) = measure(fixture, system, &job, row.reads, row.compare())?;
-        output.verify(*first.get_or_init(|| output))?;
-        Ok(round)
+        measure(fixture, system, &job, row.reads, row.compare())
+    };
+    let (first_output, mut fixed_cost) = (Rc::new(OnceCell::new()), None);
+    Ok(System::contenders(&systems, move |system| {
+        let (round, output) = run(system, &input)?;
+        output.verify(*first_output.get_or_init(|| output))?;
+        let fixed = match fixed_cost {
+            Some(known) => known,
+            None => *fixed_cost.insert(run(system, &minimal_input)?.0),
+        };
+        Ok(round.without(&fixed))
     }))
 }
 

@@ -29,12 +29,13 @@ pub(super) enum System {
 }
 
 impl System {
+    /// Gives each system a separate clone of `round`.
     pub(super) fn contenders<'a>(
         systems: &[Self],
-        round: impl Fn(Self) -> Result<Round> + Clone + 'a,
+        round: impl FnMut(Self) -> Result<Round> + Clone + 'a,
     ) -> Vec<Contender<'a>> {
         let contender = |&system| {
-            let round = round.clone();
+            let mut round = round.clone();
             let round = move || round(system);
             match system {
                 Self::Rust => Contender::subject("Vltava", round),
