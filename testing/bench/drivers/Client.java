@@ -26,7 +26,7 @@ import org.apache.kafka.common.serialization.ByteBufferDeserializer;
  * line a command. The reply to a line is "ok" with a result, or an error.
  */
 public final class Client {
-    private static final Duration READ_TIMEOUT = Duration.ofSeconds(60);
+    private static final Duration STALL_TIMEOUT = Duration.ofSeconds(60);
     /** Values are slices of this text, which lz4 compresses to about half its size. */
     private static final byte[] TEXT = text();
 
@@ -138,13 +138,15 @@ public final class Client {
         partitions.forEach(id -> consumer.seek(id, 0));
         var seen = new BitSet(records);
         int[] previous = new int[partitions.size()];
-        long deadline = System.nanoTime() + READ_TIMEOUT.toNanos();
+        long deadline = System.nanoTime() + STALL_TIMEOUT.toNanos();
         int count = 0;
         while (count < records || partitions.stream().anyMatch(id -> consumer.position(id) < ends.get(id))) {
             if (System.nanoTime() > deadline) {
                 throw new IllegalStateException("read only " + count + " of " + records + " records");
             }
-            for (var record : consumer.poll(Duration.ofMillis(20))) {
+            var polled = consumer.poll(Duration.ofMillis(20));
+            if (!polled.isEmpty()) deadline = System.nanoTime() + STALL_TIMEOUT.toNanos();
+            for (var record : polled) {
                 if (record.offset() == 0 && record.value() == null) continue;
                 int index = record.value().getInt();
                 check(index >= 0 && index < records && record.value().equals(body(index)), index, "corrupt");

@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 use crate::harness::{Environment, Process, free_port};
 
 const SOURCE: &str = include_str!("../../drivers/Client.java");
-const TIMEOUT: Duration = Duration::from_secs(300);
+const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A JVM that serves all rounds of all contenders, so that none of them pays for its startup.
 pub(super) struct Client {

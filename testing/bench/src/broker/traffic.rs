@@ -1,7 +1,6 @@
 //! Rounds of produce and fetch traffic.
 
-use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
+use std::cell::Cell;
 use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
@@ -48,14 +47,6 @@ impl Traffic {
         tls: false,
         properties: &[],
     };
-
-    /// The JVM optimises a method after about 15,000 calls. With full batches, code that runs once
-    /// per request would take minutes to get there, on a plateau that looks stable.
-    const SMALL_REQUESTS: Self = Self {
-        records: 100_000,
-        properties: &["batch.size=1200", "max.partition.fetch.bytes=1200"],
-        ..Self::PRODUCE
-    };
 }
 
 /// The client, and a Kafka cluster that stays warm from one workload to the next.
@@ -65,8 +56,7 @@ pub(super) struct Fixture {
     certificate: PathBuf,
     client: Client,
     kafka: Cluster,
-    /// The values of [`Traffic::tls`] for which Kafka has served [`Traffic::SMALL_REQUESTS`].
-    primed: RefCell<BTreeSet<bool>>,
+    is_primed: Cell<bool>,
     rounds: Cell<u32>,
 }
 
@@ -90,16 +80,15 @@ impl Fixture {
             environment: environment.clone(),
             plan,
             certificate,
-            primed: RefCell::default(),
+            is_primed: Cell::default(),
             rounds: Cell::default(),
         })
     }
 
     /// Returns contenders that serve the same traffic.
     pub(super) fn compare(&self, traffic: Traffic) -> Result<Vec<Contender<'_>>> {
-        if self.primed.borrow_mut().insert(traffic.tls) {
-            eprintln!("  sending small requests to Kafka to trigger its JIT compiler");
-            self.round(&self.kafka, Traffic { tls: traffic.tls, ..Traffic::SMALL_REQUESTS })?;
+        if !self.is_primed.replace(true) {
+            self.prime_kafka()?;
         }
         let start = |broker| anyhow::Ok(contender(broker, self.rounds(broker, traffic)?));
         let ours = start(Broker::Vltava)?;
@@ -117,6 +106,19 @@ impl Fixture {
             Contender::subject("Large", self.rounds(Broker::Vltava, large)?),
             Contender::baseline("Small", self.rounds(Broker::Vltava, small)?),
         ])
+    }
+
+    /// Sends many small requests, because the JVM optimises a method after 5,000 calls or more. With
+    /// full batches, code that runs once per request would stay slow on a plateau that looks stable.
+    fn prime_kafka(&self) -> Result<()> {
+        eprintln!("  sending small requests to Kafka to trigger its JIT compiler");
+        let properties: &[&str] = match self.kafka.nodes.len() {
+            1 => &["batch.size=1200", "max.partition.fetch.bytes=1200"],
+            // The followers already send small fetches.
+            _ => &["batch.size=1200"],
+        };
+        self.round(&self.kafka, Traffic { records: 80_000, properties, ..Traffic::PRODUCE })?;
+        Ok(())
     }
 
     /// Starts a cluster that lives as long as the returned function.

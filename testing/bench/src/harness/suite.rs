@@ -25,7 +25,7 @@ pub(crate) fn run(options: Options, workloads: impl Fn(&mut Bench)) -> Result<()
     }
     if bench.options.list {
         for workload in bench.catalog.iter().filter(|workload| bench.selects(workload)) {
-            println!("{:<12} {:<36} {}", workload.table, workload.name, workload.title);
+            println!("{:<18} {:<36} {}", workload.table, workload.name, workload.title);
         }
         return Ok(());
     }

@@ -48,7 +48,7 @@ mod tests {
 
     /// Returns the length of the warm-up, given each round's rate and compiler time.
     fn stable_after(mut curve: impl FnMut(i32) -> (f64, Option<f64>)) -> Option<usize> {
-        let rounds = (0..100).map(|index| {
+        let rounds = (0..300).map(|index| {
             let (rate, compiler_seconds) = curve(index);
             let records = (rate * 1e6) as u64;
             Round { records, cpu_seconds: 1.0, compiler_seconds, ..Round::default() }
