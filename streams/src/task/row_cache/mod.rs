@@ -11,9 +11,9 @@ mod windows;
 
 pub(super) use row::Text;
 
-use super::IndexMap;
 use super::arena::Arena;
 use super::key::Key;
+use super::{IndexMap, MAX_DIRTY_BYTES};
 use crate::store::{KeyRange, RestoredRows};
 use crate::topology::StoreDefinition;
 use crate::{Format, FormatError, Serde, Value};
@@ -343,6 +343,7 @@ impl RowCache {
     /// in which case the caller must sweep it.
     pub(super) fn expire(&mut self, oldest_ms: i64, timestamp_ms: i64) -> bool {
         let (oldest_ms, mut has_garbage) = (oldest_ms.cast_unsigned(), false);
+        let mut needs_sweep = self.uncached.expire(oldest_ms);
         for index in 0..self.rows.len() {
             if self.layout.time_ms(self.key(index)) >= oldest_ms {
                 continue;
@@ -352,6 +353,9 @@ impl RowCache {
                 // A row that was never committed needs no tombstone.
                 self.edit(index, |row| (row.text, row.is_dirty) = (Text::Absent, false));
                 has_garbage = true;
+            } else if !self.rows[index].is_dirty && self.dirty_bytes > MAX_DIRTY_BYTES {
+                // The cache can hold far more rows than one commit should.
+                needs_sweep = true;
             } else if !self.rows[index].text.is_absent() {
                 self.set_dirty(index, timestamp_ms);
                 self.edit(index, |row| row.text = Text::Absent);
@@ -360,7 +364,7 @@ impl RowCache {
         if has_garbage {
             self.remove_clean(&|row| row.text.is_absent());
         }
-        self.uncached.expire(oldest_ms)
+        needs_sweep
     }
 
     /// Accounts for a row that a sweep has left in the engine.

@@ -184,3 +184,24 @@ fn evicted_rows_rarely_cause_reads_of_absent_keys() {
     let cache = fixture.stores.cache(0);
     assert!((5_000..6_000_i64).filter(|key| cache.may_be_stored(&key.to_be_bytes())).count() < 50);
 }
+
+#[test]
+fn expiry_of_a_large_cache_respects_the_commit_size() {
+    let kind = StoreKind::Window { size_ms: 1, retention_ms: RETENTION_MS, duplicates: false };
+    let mut fixture = Fixture::new(kind, Serde::Long.into(), 1 << 30);
+    let (rows, max_bytes) = (2_000_usize, crate::task::MAX_DIRTY_BYTES);
+    for row in 0..rows {
+        let mut key = row.to_be_bytes().to_vec();
+        key.resize(3 * max_bytes / 2 / rows, 0);
+        fixture.stores.put_value(0, &key, &Value::Int(1), 0).unwrap();
+    }
+    fixture.commit();
+    let key = Value::Bytes(Bytes::from_static(b"new"));
+    for put in 0..rows {
+        let mut store = WindowStore::new(&mut fixture.stores, 0).unwrap();
+        assert!(store.put((&key, 2 * RETENTION_MS), &Value::Int(1), 0).unwrap());
+        assert!(put > 0 || fixture.stores.dirty_bytes() < max_bytes + max_bytes / 10);
+    }
+    fixture.commit();
+    assert_eq!(fixture.changelog.len(), 1);
+}
