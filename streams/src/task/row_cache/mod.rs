@@ -161,7 +161,7 @@ impl RowCache {
             Text::Absent => None,
             Text::Word(word) => Some(Bytes::copy_from_slice(word)),
             Text::Heap(text) => Some(text.clone()),
-            Text::Deferred => self.typed_value(index).and_then(|value| {
+            Text::Deferred(_) => self.typed_value(index).and_then(|value| {
                 self.format.write(value).expect("only serializable values are deferred")
             }),
         };
@@ -250,7 +250,7 @@ impl RowCache {
                 return false;
             };
             self.keep_value(index, value, footprint);
-            self.edit(index, |row| row.text = Text::Deferred);
+            self.edit(index, |row| row.text = Text::Deferred(row.text.heap_bytes()));
         }
         self.set_dirty(index, timestamp_ms);
         true
@@ -274,7 +274,7 @@ impl RowCache {
     fn drop_values(&mut self, used_before: u64) {
         for typed in (0..self.typed.len()).rev() {
             let index = self.typed[typed].row;
-            if matches!(self.rows[index].text, Text::Deferred) {
+            if matches!(self.rows[index].text, Text::Deferred(_)) {
                 let text = Text::copy(self.change(index).0.as_deref());
                 self.edit(index, |row| row.text = text);
                 self.drop_value(index);
@@ -455,7 +455,7 @@ impl RowCache {
                 Text::Heap(text) => writes.push(key, Some(text), row.timestamp_ms),
                 Text::Absent if row.may_be_stored => writes.push(key, None, row.timestamp_ms),
                 Text::Absent => {}
-                Text::Deferred => unreachable!("deferred values were serialized above"),
+                Text::Deferred(_) => unreachable!("deferred values were serialized above"),
             }
             self.edit(index, |row| {
                 (row.is_dirty, row.may_be_stored) = (false, !row.text.is_absent());

@@ -12,8 +12,8 @@ pub(in crate::task) enum Text {
     /// Counts and sums need no allocation.
     Word([u8; 8]),
     Heap(Bytes),
-    /// Only the row's typed value is current.
-    Deferred,
+    /// Only the row's typed value is current. The size of the last text estimates that of the next.
+    Deferred(usize),
 }
 
 impl Text {
@@ -30,6 +30,7 @@ impl Text {
     pub(super) fn heap_bytes(&self) -> usize {
         match self {
             Text::Heap(bytes) => ALLOCATION_BYTES + bytes.len(),
+            Text::Deferred(bytes) => *bytes,
             _ => 0,
         }
     }

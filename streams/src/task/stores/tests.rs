@@ -205,3 +205,13 @@ fn expiry_of_a_large_cache_respects_the_commit_size() {
     fixture.commit();
     assert_eq!(fixture.changelog.len(), 1);
 }
+
+#[test]
+fn deferred_rows_count_towards_the_commit_size() {
+    let mut fixture = Fixture::new(StoreKind::KeyValue, Serde::Json.into(), 1 << 20);
+    for time_ms in 0..5 {
+        fixture.stores.get_value(0, b"key").unwrap();
+        fixture.stores.put_value(0, b"key", &Value::from("a".repeat(2_000)), time_ms).unwrap();
+        assert!(fixture.stores.dirty_bytes() > 2_000);
+    }
+}
