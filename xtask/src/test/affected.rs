@@ -27,6 +27,7 @@ const KUBERNETES: &[&str] = &["charts/", "e2e/cluster/", "operator/"];
 const OWNERS: &[(&str, Stage)] = &[
     ("cli/src/tools/", Stage::Clients),
     ("docs/images/", Stage::Unit),
+    ("docs/performance.json", Stage::Unit),
     ("e2e/console/", Stage::Console),
     ("services/console/", Stage::Console),
     ("e2e/tests/clients/", Stage::Clients),
