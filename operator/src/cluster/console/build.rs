@@ -95,7 +95,8 @@ fn template(
         container: names::CONTAINER,
         image,
         args: args(cluster, spec, login),
-        env: Vec::new(),
+        // With transparent huge pages, the allocator keeps up to three times the memory.
+        env: vec![workload::variable("MIMALLOC_ALLOW_THP", "0")],
         ports: PORTS.into(),
         probes: Probes { port: PORT.into(), live: HEALTH_PATH, ready: HEALTH_PATH },
         resources: workload::resources(spec.resources.as_ref(), ["10m", "32Mi"], "512Mi"),
