@@ -14,7 +14,7 @@
 //! * Upstream addresses come from configuration, never from a request.
 //! * GET changes nothing. Other methods need the CSRF token and are rejected in read-only mode.
 //! * Templates escape every value, and pages contain no inline script or style.
-//! * A console that nobody looks at does not poll the cluster.
+//! * The console contacts the cluster only to serve a request.
 
 mod apps;
 mod auth;

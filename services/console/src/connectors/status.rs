@@ -20,7 +20,7 @@ pub(crate) struct Instance {
     pub(crate) state: String,
     pub(crate) worker_id: String,
     pub(crate) trace: Option<String>,
-    /// What a running task is waiting for. Kafka Connect does not report it.
+    /// The reason that a running task is blocked. Kafka Connect does not report it.
     pub(crate) message: Option<String>,
 }
 
