@@ -8,6 +8,7 @@ use crds::connector::resource::Connector;
 use crds::user::AclOperation::{Create, DescribeConfigs, Read, Write};
 use crds::user::AclResourceType::{Group, Topic, TransactionalId};
 use kube::ResourceExt as _;
+use security::acl::CONNECT_LEADER_PREFIX;
 
 use super::dereference::Live;
 use super::names;
@@ -77,7 +78,7 @@ fn own(wanted: &Wanted) -> Rights {
     // configured one.
     for group in [format!("{group}-{}", topic("config")), group] {
         rights.allow(Group, &group, &[Read]);
-        rights.allow(TransactionalId, &format!("connect-cluster-{group}"), &[Write]);
+        rights.allow(TransactionalId, &format!("{CONNECT_LEADER_PREFIX}{group}"), &[Write]);
     }
     rights
 }

@@ -5,6 +5,7 @@ use client::{
     ProducerConfig, ProducerRecord, TransactionConfig, TransactionError, TransactionalProducer,
 };
 use protocol::Str;
+use security::acl::CONNECT_LEADER_PREFIX;
 
 use super::{Forward, Request, TaskCounts, connector_path, rebalancing};
 use crate::herder::HerderError;
@@ -44,7 +45,7 @@ impl Started {
     }
 
     async fn new_leader_producer(&self) -> Result<TransactionalProducer, HerderError> {
-        let id = format!("connect-cluster-{}", self.shared.settings.tasks.group_id.lock());
+        let id = format!("{CONNECT_LEADER_PREFIX}{}", self.shared.settings.tasks.group_id.lock());
         let (client, config) = (&self.shared.client, ProducerConfig::default());
         let mut transactions = TransactionConfig::new(id);
         transactions.transaction_timeout_ms = WRITE_TIMEOUT_MS;
