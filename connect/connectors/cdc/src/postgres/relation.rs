@@ -29,6 +29,8 @@ struct Reader {
     /// Placeholder, if old rows lack the column.
     blank: Option<Value>,
     placeholder: Value,
+    /// The name of a column without a placeholder, until that has been logged.
+    unreported: Option<String>,
 }
 
 impl Captured {
@@ -81,7 +83,9 @@ impl Captured {
                 }
                 let blank = (!attribute.is_identity)
                     .then(|| column.default.clone().unwrap_or_else(|| zero(&schema)));
-                Reader { placeholder: decoder.placeholder(&forms), decoder, blank }
+                let placeholder = decoder.placeholder(&forms);
+                let unreported = placeholder.is_null().then(|| attribute.name.clone());
+                Reader { decoder, blank, placeholder, unreported }
             }));
             columns.push(column);
         }
@@ -109,6 +113,7 @@ impl Captured {
         let mut before =
             old.filter(|old| !old.is_empty()).map(|old| self.row(old, None)).transpose()?;
         let unsent = self.unsent(new.as_deref().unwrap_or_default(), before.is_some());
+        self.report_nulls(&unsent);
         let mut after = new.map(|new| self.row(new, before.as_deref())).transpose()?;
         if let Some(before) = &mut before {
             self.fill_blanks(before, after.as_deref())?;
@@ -131,6 +136,14 @@ impl Captured {
             matches!(column, (Datum::Unchanged, Some(reader)) if !has_old || reader.blank.is_some())
         });
         unsent.map(|(index, _)| index).collect()
+    }
+
+    fn report_nulls(&mut self, unsent: &[usize]) {
+        for column in unsent.iter().filter_map(|at| self.readers[*at].as_mut()?.unreported.take()) {
+            tracing::warn!(table = %self.table.name(), column,
+                "an unchanged large value is written as null, because its type has no placeholder; \
+                 set REPLICA IDENTITY FULL on the table");
+        }
     }
 
     fn row(&self, tuple: Vec<Datum>, old: Option<&[Value]>) -> Result<Vec<Value>, Failure> {
