@@ -104,6 +104,7 @@ pub(crate) enum Cell {
 
 impl Cell {
     /// A whole number, or the microseconds of a timestamp.
+    #[inline]
     pub(crate) fn number(&self) -> Option<i64> {
         match self {
             Cell::Int(number) | Cell::WallClock(number) | Cell::Instant(number) => Some(*number),

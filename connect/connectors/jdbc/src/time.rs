@@ -9,9 +9,21 @@ use crate::cell::{Cell, SqlType};
 /// The zone of the wall clocks that a database's columns hold. Times beyond the calendar, such as
 /// infinity, stay as they are.
 #[derive(Clone, Debug)]
-pub(crate) struct Zone(TimeZone);
+pub(crate) struct Zone {
+    rules: TimeZone,
+    /// UTC, the default, needs no calendar arithmetic.
+    is_utc: bool,
+}
 
 impl Zone {
+    fn new(rules: TimeZone) -> Zone {
+        Zone {
+            is_utc: rules.to_fixed_offset().is_ok_and(|offset| offset == Offset::UTC)
+                || rules.iana_name() == Some("UTC"),
+            rules,
+        }
+    }
+
     /// Reads `Europe/Prague`, `UTC`, `+02:00` or `GMT+2`.
     pub(crate) fn parse(name: &str) -> Option<Zone> {
         let upper = name.to_ascii_uppercase();
@@ -19,21 +31,27 @@ impl Zone {
         let sign = match offset.chars().next() {
             Some('+') => 1,
             Some('-') => -1,
-            _ => return TimeZone::get(name).ok().map(Zone),
+            _ => return TimeZone::get(name).ok().map(Zone::new),
         };
         let (hours, minutes) = offset[1..].split_once(':').unwrap_or((&offset[1..], "0"));
         let minutes =
             i32::from(hours.parse::<u8>().ok()?) * 60 + i32::from(minutes.parse::<u8>().ok()?);
-        Some(Zone(Offset::from_seconds(sign * minutes * 60).ok()?.to_time_zone()))
+        Some(Zone::new(Offset::from_seconds(sign * minutes * 60).ok()?.to_time_zone()))
     }
 
     pub(crate) fn wall_clock(&self, instant_us: i64) -> i64 {
+        if self.is_utc {
+            return instant_us;
+        }
         let Ok(instant) = Timestamp::from_microsecond(instant_us) else { return instant_us };
-        instant_us + in_us(self.0.to_offset(instant))
+        instant_us + in_us(self.rules.to_offset(instant))
     }
 
     /// Returns the earliest matching instant, so that resuming from it skips no row.
     fn instant(&self, wall_clock_us: i64) -> i64 {
+        if self.is_utc {
+            return wall_clock_us;
+        }
         let offset = match self.offsets(wall_clock_us) {
             AmbiguousOffset::Unambiguous { offset } => offset,
             AmbiguousOffset::Gap { before, after } | AmbiguousOffset::Fold { before, after } => {
@@ -74,7 +92,8 @@ impl Zone {
 
     fn offsets(&self, wall_clock_us: i64) -> AmbiguousOffset {
         let unchanged = AmbiguousOffset::Unambiguous { offset: Offset::UTC };
-        civil(wall_clock_us).map_or(unchanged, |time| self.0.to_ambiguous_timestamp(time).offset())
+        civil(wall_clock_us)
+            .map_or(unchanged, |time| self.rules.to_ambiguous_timestamp(time).offset())
     }
 }
 

@@ -4,6 +4,7 @@ mod mysql;
 mod postgres;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::TryStreamExt;
@@ -34,6 +35,13 @@ pub(crate) type Rows<'a> = BoxStream<'a, Result<Vec<Cell>, Failure>>;
 pub(crate) enum Purpose {
     Read,
     Write,
+}
+
+/// A statement that returns no rows.
+#[derive(Debug)]
+pub(crate) struct Statement<'a> {
+    pub(crate) sql: Arc<str>,
+    pub(crate) parameters: Vec<&'a Cell>,
 }
 
 /// The kind of open work that a source waits for.
@@ -80,6 +88,11 @@ pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
     /// Appends the placeholder of a parameter; they count from 1.
     fn placeholder(&self, sql: &mut String, number: usize);
 
+    /// Returns how many of the `available` rows, at least one, to write with one statement.
+    fn statement_rows(&self, available: usize) -> usize {
+        available
+    }
+
     /// An expression in the form in which [`Session::query`] can read it.
     fn readable(&self, expression: String, type_: SqlType) -> String;
 
@@ -113,8 +126,9 @@ pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
 pub(crate) trait Session: Send {
     fn run<'a>(&'a mut self, sql: &'a str) -> Answer<'a, ()>;
 
-    /// Runs a statement that is likely to be repeated in the transaction.
-    fn execute<'a>(&'a mut self, sql: &'a str, parameters: &'a [&'a Cell]) -> Answer<'a, ()>;
+    /// Runs statements in order, and returns the first failure. A transaction must be open, and
+    /// must be rolled back after a failure, because later statements may have been sent.
+    fn execute<'a>(&'a mut self, statements: &'a [Statement<'a>]) -> Answer<'a, ()>;
 
     fn query<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> Answer<'a, Rows<'a>>;
 

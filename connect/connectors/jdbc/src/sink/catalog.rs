@@ -50,11 +50,14 @@ impl Catalog {
                 && known.key == key.schema
         });
         let known = match found {
+            Some(at) if at + 1 == self.0.len() => return Ok(self.0[at].fitted.clone()),
             Some(at) => self.0.remove(at),
             None => {
                 let fitted = match Layout::new(settings, record, action) {
                     Ok(layout) => {
-                        within(settings.time_limit(), fit(settings, session, layout)).await?
+                        // Boxed to keep the per-record future small.
+                        Box::pin(within(settings.time_limit(), fit(settings, session, layout)))
+                            .await?
                     }
                     Err(error) => Err(error),
                 };

@@ -91,11 +91,10 @@ impl Layout {
         settings: &Settings,
         record: &SinkRecord,
     ) -> Result<Vec<Cell>, DataError> {
-        let row: Vec<Cell> = self
-            .fields
-            .iter()
-            .map(|field| field.cell(settings, record))
-            .collect::<Result<_, _>>()?;
+        let mut row = Vec::with_capacity(self.fields.len());
+        for field in &self.fields {
+            row.push(field.cell(settings, record)?);
+        }
         match row[..self.keys].iter().position(|cell| *cell == Cell::Null) {
             Some(at) => {
                 Err(DataError::new(format!("the key's field {} is null", self.fields[at].name)))

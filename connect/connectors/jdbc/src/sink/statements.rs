@@ -1,16 +1,16 @@
 //! Changes become statements that have the same effect as one statement for each change, in their
 //! order.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use super::layout::Layout;
 use super::settings::Action;
 use crate::cell::Cell;
-use crate::dialect::Dialect;
+use crate::dialect::{Dialect, Statement};
 
 /// Most rows in a statement; more gain nothing.
-const MAX_ROWS: usize = 256;
+const MAX_ROWS: usize = 512;
 
 /// Most parameters in a statement; the protocols count them in 16 bits.
 const MAX_PARAMETERS: usize = 30_000;
@@ -24,29 +24,22 @@ pub(super) struct Change {
     pub(super) row: Vec<Cell>,
 }
 
-/// The statement for some changes at the beginning of a list.
-#[derive(Debug)]
-pub(super) struct Statement<'a> {
-    pub(super) changes: usize,
-    pub(super) sql: String,
-    pub(super) parameters: Vec<&'a Cell>,
-}
-
-impl<'a> Statement<'a> {
-    pub(super) fn first(dialect: &dyn Dialect, changes: &'a [Change]) -> Option<Statement<'a>> {
-        let layout = &changes.first()?.layout;
-        // Few different sizes, so that the server's prepared statements are used again.
-        let changes = &changes[..1 << together(layout, changes).max(1).ilog2()];
-        let mut parameters: Vec<&Cell> = changes.iter().flat_map(|change| &change.row).collect();
+/// Returns the statements that apply the changes.
+pub(super) fn build<'a>(dialect: &dyn Dialect, mut changes: &'a [Change]) -> Vec<Statement<'a>> {
+    let (mut statements, mut texts) = (Vec::new(), BTreeMap::new());
+    while let Some(Change { layout, .. }) = changes.first() {
+        let rows = dialect.statement_rows(together(layout, changes).max(1));
+        let mut parameters = Vec::with_capacity(rows * layout.fields.len());
+        changes[..rows].iter().for_each(|change| parameters.extend(&change.row));
         if layout.action == Action::Update {
             parameters.rotate_left(layout.keys);
         }
-        Some(Statement {
-            changes: changes.len(),
-            sql: sql(dialect, layout, changes.len()),
-            parameters,
-        })
+        let text = texts.entry((Arc::as_ptr(layout), rows));
+        let text = text.or_insert_with(|| Arc::from(sql(dialect, layout, rows)));
+        statements.push(Statement { sql: Arc::clone(text), parameters });
+        changes = &changes[rows..];
     }
+    statements
 }
 
 /// How many changes may share a statement.
@@ -78,17 +71,19 @@ fn sql(dialect: &dyn Dialect, layout: &Layout, rows: usize) -> String {
     // `times` groups of one placeholder for each name, each after `name=` if `equals`.
     let mut groups = |names: &[String], equals: bool, within: &str, times: usize, between: &str| {
         let mut sql = String::new();
-        for at in 0..times * names.len() {
-            match (at, at % names.len()) {
-                (0, _) => {}
-                (_, 0) => sql.push_str(between),
-                _ => sql.push_str(within),
+        for group in 0..times {
+            for (at, name) in names.iter().enumerate() {
+                match (group, at) {
+                    (0, 0) => {}
+                    (_, 0) => sql.push_str(between),
+                    _ => sql.push_str(within),
+                }
+                if equals {
+                    sql.extend([name, "="]);
+                }
+                count += 1;
+                dialect.placeholder(&mut sql, count);
             }
-            if equals {
-                sql.extend([&names[at % names.len()], "="]);
-            }
-            count += 1;
-            dialect.placeholder(&mut sql, count);
         }
         sql
     };
@@ -150,12 +145,8 @@ mod tests {
         });
         let changes: Vec<_> =
             values.map(|cell| Change { layout: Arc::clone(&layout), row: vec![cell; 2] }).collect();
-        let (mut rest, mut found) = (&changes[..], Vec::new());
-        while let Some(statement) = Statement::first(settings.database.dialect, rest) {
-            rest = &rest[statement.changes..];
-            found.push((statement.changes, statement.sql.replace('"', "")));
-        }
-        found
+        let statements = build(settings.database.dialect, &changes).into_iter();
+        statements.map(|it| (it.parameters.len() / 2, it.sql.replace('"', ""))).collect()
     }
 
     #[test]
@@ -181,7 +172,7 @@ mod tests {
                 .map(|(size, _)| *size)
                 .collect()
         };
-        assert_eq!(sizes((0..300).map(Cell::Int).collect()), [256, 32, 8, 4]);
+        assert_eq!(sizes((0..600).map(Cell::Int).collect()), [512, 88]);
         assert_eq!(sizes([1, 2, 1, 1].map(Cell::Int).into()), [2, 1, 1]);
         assert_eq!(
             sizes((0..2).map(|byte| Cell::Bytes(vec![byte; MAX_BYTES].into())).collect()),

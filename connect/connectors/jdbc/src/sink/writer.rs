@@ -1,12 +1,13 @@
 //! Writes records in transactions, and isolates rejected rows.
 
 use std::borrow::Cow;
+use std::sync::Arc;
 
 use connect_api::{ConnectError, DataError, ErrantRecordReporter, SinkOffsets, SinkRecord};
 
 use super::catalog::Catalog;
 use super::settings::{Action, Settings};
-use super::statements::{Change, Statement};
+use super::statements::{self, Change};
 use crate::database::within;
 use crate::dialect::Session;
 use crate::error::Failure;
@@ -143,15 +144,17 @@ impl Writer {
     async fn transaction(
         &mut self,
         settings: &Settings,
-        mut changes: &[Change],
+        changes: &[Change],
     ) -> Result<(), Failure> {
         self.session.run("BEGIN").await?;
-        while let Some(statement) = Statement::first(settings.database.dialect, changes) {
-            let executed = self.session.execute(&statement.sql, &statement.parameters).await;
-            executed.map_err(|failure| {
+        let is_same_table = |a: &Change, b: &Change| {
+            Arc::ptr_eq(&a.layout, &b.layout) || a.layout.table == b.layout.table
+        };
+        for changes in changes.chunk_by(is_same_table) {
+            let statements = statements::build(settings.database.dialect, changes);
+            self.session.execute(&statements).await.map_err(|failure| {
                 failure.during(format_args!("write to the table {}", changes[0].layout.table))
             })?;
-            changes = &changes[statement.changes..];
         }
         self.session.run("COMMIT").await.map_err(|failure| failure.during("commit"))
     }

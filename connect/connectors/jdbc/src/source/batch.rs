@@ -42,7 +42,8 @@ impl Batcher {
         let is_full = self.batch.len() >= self.max_rows || self.bytes >= MAX_BATCH_BYTES;
         (is_full && !self.batch.is_empty()).then(|| {
             self.bytes = bytes;
-            std::mem::take(&mut self.batch)
+            let next = Vec::with_capacity(self.batch.len());
+            std::mem::replace(&mut self.batch, next)
         })
     }
 

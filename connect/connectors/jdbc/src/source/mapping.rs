@@ -114,6 +114,7 @@ impl Mapping {
     }
 
     /// None when the form cannot hold the cell.
+    #[inline]
     pub(super) fn value(&self, cell: Cell, form: Form) -> Option<Value> {
         Some(match (form, cell) {
             (_, Cell::Null) => Value::Null,

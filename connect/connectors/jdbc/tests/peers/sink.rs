@@ -13,6 +13,7 @@ on_both!(
     update_changes_only_rows_that_are_there,
     columns_are_added_in_the_middle_of_a_batch,
     bad_rows_are_reported_and_the_rest_is_written,
+    updates_keep_their_order_around_rejected_rows,
     another_try_writes_nothing_twice,
     a_widened_column_takes_wider_values,
     a_missing_table_fails_the_task_and_reports_nothing,
@@ -136,6 +137,18 @@ async fn bad_rows_are_reported_and_the_rest_is_written(db: Database) {
         [0, 70, 71, 150, 200, 298, 299]
     );
     assert_eq!(db.run("SELECT count(*), count(DISTINCT id) FROM items").await, ["293|293"]);
+}
+
+async fn updates_keep_their_order_around_rejected_rows(db: Database) {
+    db.run("CREATE TABLE items (id int, name varchar(3)); INSERT INTO items (id) VALUES (0), (1)")
+        .await;
+    let mut records: Vec<_> = (0..200).map(|at| item(at % 2, Some(&at.to_string()))).collect();
+    records[70] = item(0, Some("too long"));
+    records[199] = item(1, Some("too long"));
+    let config = db.config("insert.mode=update; pk.mode=record_value; pk.fields=id");
+    let reported = Sink::start(&config).await.put(records).await;
+    assert_eq!(reported.iter().map(|(at, _)| *at).collect::<Vec<_>>(), [70, 199]);
+    assert_eq!(db.run("SELECT * FROM items ORDER BY id").await, ["0|198", "1|197"]);
 }
 
 async fn another_try_writes_nothing_twice(db: Database) {

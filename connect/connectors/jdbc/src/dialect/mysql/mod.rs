@@ -40,6 +40,11 @@ impl Dialect for MySql {
         sql.push('?');
     }
 
+    /// Uses few different sizes, so that the session's prepared statements are reused.
+    fn statement_rows(&self, available: usize) -> usize {
+        1 << available.ilog2()
+    }
+
     fn readable(&self, expression: String, _type: SqlType) -> String {
         expression
     }

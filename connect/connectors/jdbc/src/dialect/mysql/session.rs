@@ -8,7 +8,9 @@ use mysql_async::{Error, OptsBuilder, Row};
 
 use super::{open_work, wire};
 use crate::cell::{Cell, Column};
-use crate::dialect::{Answer, KEEPALIVE, MAX_STATEMENTS, OpenWork, Purpose, Rows, Session, Watch};
+use crate::dialect::{
+    Answer, KEEPALIVE, MAX_STATEMENTS, OpenWork, Purpose, Rows, Session, Statement, Watch,
+};
 use crate::error::Failure;
 use crate::url::Url;
 
@@ -43,10 +45,17 @@ impl Session for Connection {
         )
     }
 
-    fn execute<'a>(&'a mut self, sql: &'a str, parameters: &'a [&'a Cell]) -> Answer<'a, ()> {
+    fn execute<'a>(&'a mut self, statements: &'a [Statement<'a>]) -> Answer<'a, ()> {
         Box::pin(async move {
-            let parameters = wire::parameters(parameters.iter().copied())?;
-            self.conn().map_err(failure)?.exec_drop(sql, parameters).await.map_err(failure)
+            for Statement { sql, parameters } in statements {
+                let parameters = wire::parameters(parameters.iter().copied())?;
+                self.conn()
+                    .map_err(failure)?
+                    .exec_drop(&**sql, parameters)
+                    .await
+                    .map_err(failure)?;
+            }
+            Ok(())
         })
     }
 

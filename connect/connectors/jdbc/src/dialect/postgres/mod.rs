@@ -1,12 +1,11 @@
 //! PostgreSQL.
 
 mod open_work;
+mod pipeline;
 mod session;
 mod tls;
 mod unnamed;
 mod wire;
-
-use std::fmt::Write;
 
 use super::{Answer, Dialect, Purpose, Session};
 use crate::cell::SqlType;
@@ -37,7 +36,8 @@ impl Dialect for Postgres {
     }
 
     fn placeholder(&self, sql: &mut String, number: usize) {
-        let _ = write!(sql, "${number}");
+        sql.push('$');
+        sql.push_str(itoa::Buffer::new().format(number));
     }
 
     fn readable(&self, expression: String, type_: SqlType) -> String {

@@ -1,18 +1,17 @@
 //! A connection to PostgreSQL.
 
-use std::collections::HashMap;
 use std::error::Error as _;
 
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use tokio_postgres::config::SslMode;
-use tokio_postgres::{Client, Config, Statement};
+use tokio_postgres::{Client, Config};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::{open_work, tls, unnamed, wire};
+use super::{open_work, pipeline, tls, unnamed, wire};
 use crate::cell::{Cell, Column};
 use crate::dialect::{
-    Answer, KEEPALIVE, MAX_STATEMENTS, OpenWork, Purpose, READER, Rows, Session, Watch,
+    Answer, KEEPALIVE, OpenWork, Purpose, READER, Rows, Session, Statement, Watch,
 };
 use crate::error::Failure;
 use crate::url::{TlsMode, Url};
@@ -27,7 +26,6 @@ const ATTRIBUTES: &str = "
 struct Connection {
     client: Client,
     named_statements: bool,
-    statements: HashMap<String, Statement>,
     /// Moves the bytes. Dropping it closes the socket, also in the middle of a result.
     socket: AbortOnDropHandle<Result<(), tokio_postgres::Error>>,
 }
@@ -62,38 +60,18 @@ pub(super) async fn connect(url: &Url, purpose: Purpose) -> Result<Box<dyn Sessi
     }
     let (client, socket) = config.connect(tls::Connector::new(url)?).await.map_err(failure)?;
     let socket = AbortOnDropHandle::new(tokio::spawn(socket));
-    Ok(Box::new(Connection {
-        client,
-        named_statements: url.named_statements,
-        statements: HashMap::new(),
-        socket,
-    }))
+    Ok(Box::new(Connection { client, named_statements: url.named_statements, socket }))
 }
 
 impl Session for Connection {
     fn run<'a>(&'a mut self, sql: &'a str) -> Answer<'a, ()> {
-        // A prepared statement keeps the types that its columns had, and those can change between
-        // two transactions.
-        self.statements.clear();
         Box::pin(async move { self.client.batch_execute(sql).await.map_err(failure) })
     }
 
-    fn execute<'a>(&'a mut self, sql: &'a str, parameters: &'a [&'a Cell]) -> Answer<'a, ()> {
+    fn execute<'a>(&'a mut self, statements: &'a [Statement<'a>]) -> Answer<'a, ()> {
         Box::pin(async move {
-            if !self.named_statements {
-                return unnamed::execute(&self.client, sql, parameters).await.map_err(failure);
-            }
-            if !self.statements.contains_key(sql) {
-                if self.statements.len() >= MAX_STATEMENTS {
-                    self.statements.clear();
-                }
-                let statement = self.client.prepare(sql).await.map_err(failure)?;
-                self.statements.insert(sql.to_owned(), statement);
-            }
-            self.client
-                .execute_raw(&self.statements[sql], parameters)
+            pipeline::execute(&self.client, statements, self.named_statements)
                 .await
-                .map(drop)
                 .map_err(failure)
         })
     }

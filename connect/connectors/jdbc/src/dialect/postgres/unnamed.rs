@@ -1,4 +1,4 @@
-//! Statements that leave no state in the session, for `prepareThreshold=0`.
+//! Statements that leave no state in the session. With `prepareThreshold=0`, no others are used.
 //!
 //! A transaction pooler such as PgBouncer may route each round trip to a different session.
 

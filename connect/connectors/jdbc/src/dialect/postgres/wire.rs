@@ -60,10 +60,15 @@ fn precision_and_scale(modifier: i32) -> Option<(i32, i32)> {
 }
 
 pub(super) fn cells(row: &Row) -> Result<Vec<Cell>, tokio_postgres::Error> {
-    (0..row.len()).map(|at| row.try_get(at)).collect()
+    let mut cells = Vec::with_capacity(row.len());
+    for at in 0..row.len() {
+        cells.push(row.try_get(at)?);
+    }
+    Ok(cells)
 }
 
 impl FromSql<'_> for Cell {
+    #[inline]
     fn from_sql(type_: &Type, raw: &[u8]) -> WireResult<Cell> {
         let int32 = || raw.try_into().map(i32::from_be_bytes);
         let int64 = || raw.try_into().map(i64::from_be_bytes);
@@ -97,7 +102,7 @@ impl FromSql<'_> for Cell {
 
 impl ToSql for Cell {
     fn to_sql(&self, _: &Type, out: &mut BytesMut) -> WireResult<IsNull> {
-        if *self == Cell::Null {
+        if matches!(self, Cell::Null) {
             return Ok(IsNull::Yes);
         }
         write_text(self, out)?;
@@ -118,8 +123,8 @@ impl ToSql for Cell {
 fn write_text(cell: &Cell, out: &mut BytesMut) -> std::fmt::Result {
     match cell {
         Cell::Null => out.write_str("NULL"),
-        Cell::Boolean(value) => write!(out, "{value}"),
-        Cell::Int(value) => write!(out, "{value}"),
+        Cell::Boolean(value) => out.write_str(if *value { "true" } else { "false" }),
+        Cell::Int(value) => out.write_str(itoa::Buffer::new().format(*value)),
         Cell::Float32(bits) => write!(out, "{}", f32::from_bits(*bits)),
         Cell::Float64(bits) => write!(out, "{}", f64::from_bits(*bits)),
         Cell::Text(text) => out.write_str(text),
@@ -160,11 +165,32 @@ fn write_text(cell: &Cell, out: &mut BytesMut) -> std::fmt::Result {
 fn write_moment(us: i64, zone: Option<&str>, out: &mut BytesMut) -> std::fmt::Result {
     let at = time::civil(us).ok_or(std::fmt::Error)?;
     let (year, era) = if at.year() > 0 { (at.year(), "") } else { (1 - at.year(), " BC") };
-    write!(out, "{year:04}-{:02}-{:02}", at.month(), at.day())?;
-    if let Some(zone) = zone {
-        write!(out, " {}{zone}", at.time())?;
+    // The year 10000 BC has a fifth digit.
+    if year == 10_000 {
+        out.put_u8(b'1');
     }
+    let mut text = *b"0000-00-00 00:00:00.000000";
+    put_digits(&mut text[..4], year.into());
+    let parts = [at.month(), at.day(), at.hour(), at.minute(), at.second()];
+    for (digits, part) in text[5..].chunks_mut(3).zip(parts) {
+        put_digits(&mut digits[..2], part.into());
+    }
+    put_digits(&mut text[20..], at.subsec_nanosecond() / 1000);
+    let length = match zone {
+        Some(_) => text[20..].iter().rposition(|digit| *digit != b'0').map_or(19, |last| 21 + last),
+        None => 10,
+    };
+    out.put_slice(&text[..length]);
+    out.write_str(zone.unwrap_or_default())?;
     out.write_str(era)
+}
+
+/// Fills `digits` with the last decimal digits of a non-negative number.
+fn put_digits(digits: &mut [u8], mut number: i32) {
+    for digit in digits.iter_mut().rev() {
+        *digit = b'0' + (number % 10) as u8;
+        number /= 10;
+    }
 }
 
 fn write_array(items: &[Cell], out: &mut BytesMut) -> std::fmt::Result {
@@ -184,4 +210,24 @@ fn write_array(items: &[Cell], out: &mut BytesMut) -> std::fmt::Result {
         out.put_slice(quote);
     }
     out.write_char('}')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn formats_dates_and_timestamps() {
+        for (time, zone, expected) in [
+            ("2025-01-02T03:04:05", None, "2025-01-02"),
+            ("2025-10-20T10:40:50", Some(""), "2025-10-20 10:40:50"),
+            ("0987-12-31T23:59:59.012", Some("+00"), "0987-12-31 23:59:59.012+00"),
+            ("0000-01-01T00:00:00.000001", Some(""), "0001-01-01 00:00:00.000001 BC"),
+            ("-009999-01-01T00:00", None, "10000-01-01 BC"),
+        ] {
+            let mut out = BytesMut::new();
+            write_moment(time::from_civil(time.parse().unwrap()), zone, &mut out).unwrap();
+            assert_eq!(out, expected);
+        }
+    }
 }

@@ -1,0 +1,64 @@
+//! Sends a transaction's statements without waiting for each response.
+
+use std::collections::BTreeMap;
+use std::task::Poll;
+
+use futures_util::poll;
+use tokio_postgres::{Client, Error};
+
+use super::unnamed;
+use crate::dialect::{MAX_STATEMENTS, Statement};
+
+/// After a failure, the server logs an error for each statement that was already sent.
+const MAX_IN_FLIGHT: usize = 64;
+
+/// Preparing and closing a statement costs two more requests.
+const MIN_USES_TO_PREPARE: usize = 3;
+
+pub(super) async fn execute(
+    client: &Client,
+    statements: &[Statement<'_>],
+    may_prepare: bool,
+) -> Result<(), Error> {
+    // A prepared statement keeps the types that its columns had, so none outlives the transaction.
+    let mut prepared = BTreeMap::new();
+    if may_prepare {
+        for sql in frequent(statements) {
+            prepared.insert(sql, client.prepare(sql).await?);
+        }
+    }
+    for window in statements.chunks(MAX_IN_FLIGHT) {
+        let (mut responses, mut result) = (Vec::new(), Ok(()));
+        for Statement { sql, parameters } in window {
+            let prepared = prepared.get(&**sql);
+            let mut response = Box::pin(async move {
+                match prepared {
+                    Some(prepared) => client.execute_raw(prepared, parameters).await.map(drop),
+                    None => unnamed::execute(client, sql, parameters).await,
+                }
+            });
+            // The driver queues a request when it is first polled, which fixes the order.
+            match poll!(&mut response) {
+                Poll::Pending => responses.push(response),
+                Poll::Ready(ready) => result = ready,
+            }
+            if result.is_err() {
+                break;
+            }
+        }
+        for response in responses {
+            response.await?;
+        }
+        result?;
+    }
+    Ok(())
+}
+
+fn frequent<'a>(statements: &'a [Statement<'_>]) -> Vec<&'a str> {
+    let mut uses = BTreeMap::new();
+    for statement in statements {
+        *uses.entry(&*statement.sql).or_insert(0) += 1;
+    }
+    uses.retain(|_, count| *count >= MIN_USES_TO_PREPARE);
+    uses.into_keys().take(MAX_STATEMENTS).collect()
+}
