@@ -53,6 +53,12 @@ pub trait Converter: Send + Sync + std::fmt::Debug {
         self.to_connect(topic, bytes)
     }
 
+    /// Returns a converter that accepts and rejects the same input, but reads every value except
+    /// null as [JSON text](crate::json::text_value). Only a converter of schemaless JSON has one.
+    fn json_text_reader(&self) -> Option<Box<dyn Converter>> {
+        None
+    }
+
     /// Fetches a missing dependency ([`DataError::lacks`]) so that the conversion can be retried.
     ///
     /// # Errors

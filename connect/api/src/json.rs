@@ -1,6 +1,27 @@
 //! Connect's values as JSON, as `JsonConverter` writes them without schemas.
 
-use crate::{DataError, Schema, Type, Value, base64, logical};
+use std::sync::LazyLock;
+
+use bytes::Bytes;
+
+use crate::{DataError, Schema, SchemaAndValue, SchemaBuilder, Type, Value, base64, logical};
+
+/// Recognized by its address, so that a schema embedded in a record cannot impersonate it.
+static TEXT: LazyLock<Schema> =
+    LazyLock::new(|| SchemaBuilder::new(Type::Bytes).name("vltava.JsonText").build());
+
+/// Wraps the text that an [`Encoder`] would write for a schemaless value. An encoder copies it.
+pub fn text_value(text: Bytes) -> SchemaAndValue {
+    SchemaAndValue::new(TEXT.clone(), Value::Bytes(text))
+}
+
+/// Returns the text of a value that was created by [`text_value`].
+pub fn as_text<'a>(schema: Option<&Schema>, value: &'a Value) -> Option<&'a [u8]> {
+    match value {
+        Value::Bytes(text) if schema?.is_same(&TEXT) => Some(text),
+        _ => None,
+    }
+}
 
 /// Writes values straight into a buffer.
 #[derive(Clone, Copy, Debug)]
@@ -38,17 +59,20 @@ impl Encoder {
             Value::Float32(number) => json(out, not_finite(f64::from(*number)))?,
             Value::Float64(number) => json(out, not_finite(*number))?,
             Value::Boolean(value) => text(out, if *value { "true" } else { "false" }),
-            Value::String(value) => json(out, &**value)?,
-            Value::Bytes(bytes) => self.write_bytes(out, schema, bytes)?,
+            Value::String(value) => string(out, value)?,
+            Value::Bytes(bytes) => match as_text(schema, value) {
+                Some(text) => out.extend_from_slice(text),
+                None => self.write_bytes(out, schema, bytes)?,
+            },
             Value::Array(items) => {
                 let item = schema.and_then(Schema::value_schema);
-                list(out, b"[", b"]", items, |out, value| self.write(out, item, value))?;
+                list(out, *b"[]", items, |out, value| self.write(out, item, value))?;
             }
             Value::Map(pairs) => self.write_map(out, schema, pairs)?,
             Value::Struct(inner) => {
                 let fields = inner.schema().fields().iter().zip(inner.values());
-                list(out, b"{", b"}", fields, |out, (field, value)| {
-                    json(out, &field.name)?;
+                list(out, *b"{}", fields, |out, (field, value)| {
+                    string(out, &field.name)?;
                     out.push(b':');
                     self.write(out, Some(&field.schema), value)
                 })?;
@@ -92,7 +116,7 @@ impl Encoder {
                 text(out, &digits);
                 Ok(())
             }
-            _ => json(out, base64::encode(bytes)),
+            _ => string(out, &base64::encode(bytes)),
         }
     }
 
@@ -110,16 +134,16 @@ impl Encoder {
             None => pairs.iter().all(|(key, _)| matches!(key, Value::String(_))),
         };
         if object {
-            list(out, b"{", b"}", pairs, |out, (key, value)| {
+            list(out, *b"{}", pairs, |out, (key, value)| {
                 let Value::String(key) = key else {
                     return Err(DataError::new("a map with string keys has a key of another type"));
                 };
-                json(out, &**key)?;
+                string(out, key)?;
                 out.push(b':');
                 self.write(out, values, value)
             })
         } else {
-            list(out, b"[", b"]", pairs, |out, (key, value)| {
+            list(out, *b"[]", pairs, |out, (key, value)| {
                 out.push(b'[');
                 self.write(out, keys, key)?;
                 out.push(b',');
@@ -133,6 +157,34 @@ impl Encoder {
 
 fn text(out: &mut Vec<u8>, text: &str) {
     out.extend_from_slice(text.as_bytes());
+}
+
+/// Returns the number of leading bytes that need no escaping in a JSON string.
+#[inline]
+pub fn unescaped_len(bytes: &[u8]) -> usize {
+    const ONES: u64 = u64::MAX / 0xff;
+    // The lowest set bit of the result is in the first byte that is less than `limit`.
+    let below = |word: u64, limit: u64| word.wrapping_sub(ONES * limit) & !word & (ONES << 7);
+    let equal = |word: u64, byte: u8| below(word ^ (ONES * u64::from(byte)), 1);
+    let (words, rest) = bytes.as_chunks();
+    for (index, word) in words.iter().copied().map(u64::from_le_bytes).enumerate() {
+        let found = below(word, 0x20) | equal(word, b'"') | equal(word, b'\\');
+        if found != 0 {
+            return index * 8 + found.trailing_zeros() as usize / 8;
+        }
+    }
+    words.len() * 8 + rest.iter().take_while(|byte| !matches!(byte, ..0x20 | b'"' | b'\\')).count()
+}
+
+#[inline]
+fn string(out: &mut Vec<u8>, value: &str) -> Result<(), DataError> {
+    if unescaped_len(value.as_bytes()) < value.len() {
+        return json(out, value);
+    }
+    out.push(b'"');
+    text(out, value);
+    out.push(b'"');
+    Ok(())
 }
 
 fn json(out: &mut Vec<u8>, value: impl serde::Serialize) -> Result<(), DataError> {
@@ -151,18 +203,48 @@ fn not_finite(number: f64) -> &'static str {
 
 fn list<T>(
     out: &mut Vec<u8>,
-    open: &[u8],
-    close: &[u8],
+    [open, close]: [u8; 2],
     items: impl IntoIterator<Item = T>,
     each: impl Fn(&mut Vec<u8>, T) -> Result<(), DataError>,
 ) -> Result<(), DataError> {
-    out.extend_from_slice(open);
+    out.push(open);
     for (index, item) in items.into_iter().enumerate() {
         if index > 0 {
             out.push(b',');
         }
         each(out, item)?;
     }
-    out.extend_from_slice(close);
+    out.push(close);
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn encode(schema: Option<&Schema>, value: &Value) -> Vec<u8> {
+        let (mut out, encoder) =
+            (Vec::new(), Encoder { numeric_decimals: false, replace_null: true });
+        encoder.write(&mut out, schema, value).unwrap();
+        out
+    }
+
+    #[test]
+    fn escapes_every_character_in_every_position() {
+        for character in '\0'..='\u{100}' {
+            for position in 0..20 {
+                let mut text = "#".repeat(19);
+                text.insert(position, character);
+                assert_eq!(encode(None, &Value::string(&text)), serde_json::to_vec(&text).unwrap());
+            }
+        }
+    }
+
+    #[test]
+    fn copies_only_genuine_text_values() {
+        let SchemaAndValue { schema, value } = text_value("[1]".into());
+        assert_eq!(encode(schema.as_ref(), &value), b"[1]");
+        let forged = SchemaBuilder::new(Type::Bytes).name(TEXT.name().unwrap()).build();
+        assert_eq!(encode(Some(&forged), &value), br#""WzFd""#);
+    }
 }

@@ -80,8 +80,9 @@ struct Definition {
 }
 
 impl PartialEq for Schema {
+    #[inline]
     fn eq(&self, other: &Self) -> bool {
-        Arc::ptr_eq(&self.0, &other.0) || self.0 == other.0
+        self.is_same(other) || self.0 == other.0
     }
 }
 
@@ -111,6 +112,11 @@ impl Schema {
     shared!(boolean, optional_boolean, Type::Boolean);
     shared!(string, optional_string, Type::String);
     shared!(bytes, optional_bytes, Type::Bytes);
+
+    /// Returns whether both are clones of one schema.
+    pub(crate) fn is_same(&self, other: &Schema) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
 
     pub fn type_(&self) -> Type {
         self.0.type_

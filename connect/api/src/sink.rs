@@ -78,6 +78,12 @@ pub trait SinkTask: Send {
         config: &'a Config,
     ) -> BoxFuture<'a, Result<(), ConnectError>>;
 
+    /// Returns whether the task only writes values as JSON, without reading their fields. The worker
+    /// may then deliver them as [JSON text](crate::json::text_value). Checked once, after `start`.
+    fn accepts_json_text(&self) -> bool {
+        false
+    }
+
     /// Called before a partition is opened, if the brokers support topic ids. A recreated topic has
     /// a new id, and its partitions are reopened.
     fn set_topic_id(&mut self, _partition: &TopicPartition, _id: &str) {}

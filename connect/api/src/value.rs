@@ -108,7 +108,15 @@ impl Value {
     ///
     /// # Errors
     /// If a required value is null or has the wrong type.
+    #[inline]
     pub fn check(&self, schema: &Schema) -> Result<(), DataError> {
+        match self.type_() {
+            Some(type_) if type_ == schema.type_() && type_.is_primitive() => Ok(()),
+            _ => self.check_recursively(schema),
+        }
+    }
+
+    fn check_recursively(&self, schema: &Schema) -> Result<(), DataError> {
         let Some(type_) = self.type_() else {
             if schema.is_optional() || schema.default_value().is_some() {
                 return Ok(());

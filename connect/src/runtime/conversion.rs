@@ -9,7 +9,7 @@ use client::{ConsumerRecord, ProducerRecord, TopicPartition};
 use self::stages::Stages;
 use super::converters::Converters;
 use super::tolerance::{ErrorHandler, Stage};
-use crate::api::{ConnectError, ConnectRecord, Header, RawRecord, SinkRecord};
+use crate::api::{ConnectError, ConnectRecord, Header, RawRecord, SchemaAndValue, SinkRecord};
 use crate::config::Config;
 use crate::config::connector::{HEADER_CONVERTER, KEY_CONVERTER, VALUE_CONVERTER};
 
@@ -106,35 +106,57 @@ impl SinkConversion {
         partition: TopicPartition,
         record: ConsumerRecord,
     ) -> Result<Option<SinkRecord>, ConnectError> {
-        let ConsumerRecord { topic, offset, timestamp_ms, key, value, headers, .. } = record;
-        let timestamp_ms = Some(timestamp_ms).filter(|timestamp| *timestamp >= 0);
-        let raw = RawRecord { key, value, headers };
+        let mut record = unconverted(partition, record);
+        Ok(self.convert_in_place(&mut record).await?.then_some(record))
+    }
+
+    /// Fills in the key, value and headers from the raw bytes. Returns `false` if the record was
+    /// skipped. Records are large, so moving them through futures would cost more than most converters.
+    pub(super) async fn convert_in_place(
+        &self,
+        record: &mut SinkRecord,
+    ) -> Result<bool, ConnectError> {
         let SinkConversion { converters, errors, classes } = self;
-        let consumed = Some((&partition, offset, &raw));
+        let ConnectRecord { topic, key, value, headers, timestamp_ms, .. } = &mut record.record;
+        let (partition, raw) = (&record.original, &record.raw);
+        let (consumed, timestamp_ms) = (Some((partition, record.offset, raw)), *timestamp_ms);
         let stages =
             Stages { converters, errors, classes, topic: &partition.topic, consumed, timestamp_ms };
-        let read = || converters.key.to_connect_with(&topic, &raw.headers, raw.key.as_ref());
-        let Some(key) = stages.run(Stage::KeyConverter, read).await? else { return Ok(None) };
-        let read = || converters.value.to_connect_with(&topic, &raw.headers, raw.value.as_ref());
-        let Some(value) = stages.run(Stage::ValueConverter, read).await? else { return Ok(None) };
-        let mut headers = Vec::with_capacity(raw.headers.len());
+        for (stage, converter, bytes, part) in [
+            (Stage::KeyConverter, &converters.key, raw.key.as_ref(), key),
+            (Stage::ValueConverter, &converters.value, raw.value.as_ref(), value),
+        ] {
+            let read =
+                || converter.to_connect_with(topic, &raw.headers, bytes).map(|it| *part = it);
+            if stages.run(stage, read).await?.is_none() {
+                return Ok(false);
+            }
+        }
+        headers.reserve_exact(raw.headers.len());
         for (name, bytes) in &raw.headers {
             let read = || converters.header.to_connect(bytes.as_ref());
             let Some(value) = stages.run(Stage::HeaderConverter, read).await? else {
-                return Ok(None);
+                return Ok(false);
             };
             headers.push(Header { key: name.clone(), value });
         }
-        let record = ConnectRecord {
-            kafka_partition: Some(partition.partition),
-            topic,
-            key,
-            value,
-            timestamp_ms,
-            headers,
-        };
-        Ok(Some(SinkRecord { record, original: partition, offset, raw }))
+        Ok(true)
     }
+}
+
+/// Returns a record that has only its position, timestamp and raw bytes.
+#[inline]
+pub(super) fn unconverted(partition: TopicPartition, record: ConsumerRecord) -> SinkRecord {
+    let ConsumerRecord { topic, offset, timestamp_ms, key, value, headers, .. } = record;
+    let record = ConnectRecord {
+        topic,
+        kafka_partition: Some(partition.partition),
+        key: SchemaAndValue::NULL,
+        value: SchemaAndValue::NULL,
+        timestamp_ms: Some(timestamp_ms).filter(|timestamp| *timestamp >= 0),
+        headers: Vec::new(),
+    };
+    SinkRecord { record, original: partition, offset, raw: RawRecord { key, value, headers } }
 }
 
 #[cfg(test)]
@@ -145,7 +167,7 @@ mod tests {
     use protocol::Str;
 
     use super::*;
-    use crate::api::{DataError, Schema, SchemaAndValue, Value};
+    use crate::api::{DataError, Schema, Value};
     use crate::config::connector::sink_def;
     use crate::config::{ConfigDef, WorkerSettings};
     use crate::plugins::Plugins;
@@ -249,7 +271,9 @@ mod tests {
         let record = consumed(b"");
         let sizes = [
             size_of_val(&source.convert(&ConnectRecord::default())),
-            size_of_val(&sink("all").convert(record.topic_partition(), record)),
+            size_of_val(
+                &sink("all").convert_in_place(&mut unconverted(record.topic_partition(), record)),
+            ),
         ];
         assert!(sizes.iter().all(|size| *size <= 1024), "{sizes:?}");
     }

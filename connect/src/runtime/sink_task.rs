@@ -97,6 +97,12 @@ impl SinkLoop {
     ) -> Result<(), ConnectError> {
         let result = match self.start().await {
             Ok(consumer) => {
+                if chain.is_empty()
+                    && self.task.accepts_json_text()
+                    && let Some(reader) = self.conversion.converters.value.json_text_reader()
+                {
+                    self.conversion.converters.value = reader.into();
+                }
                 let buffer = ConsumerBuffer::new(supervision.budget.share(), &consumer);
                 let mut state = SinkState {
                     consumer,

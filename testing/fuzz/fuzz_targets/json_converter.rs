@@ -8,6 +8,12 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     let bytes = bytes::Bytes::copy_from_slice(data);
     for schemas in [false, true] {
         let converter = JsonConverter::new(schemas, DecimalFormat::Numeric, true);
-        let _ = converter.to_connect("t", Some(&bytes));
+        let rewrite = |reader: &dyn Converter| {
+            converter.from_connect("t", &reader.to_connect("t", Some(&bytes))?)
+        };
+        let expected = rewrite(&converter);
+        // The second read uses the text reader, or the envelope cached by the first.
+        let reader = converter.json_text_reader();
+        assert_eq!(rewrite(reader.as_deref().unwrap_or(&converter)), expected);
     }
 });

@@ -43,6 +43,11 @@ impl Running {
         Ok(Running { settings, servers, indexes, new_partitions, bulk, reporter })
     }
 
+    /// Returns whether documents need a timestamp field, as those of a data stream do.
+    pub(crate) fn reads_values(&self) -> bool {
+        self.settings.stream.is_some()
+    }
+
     /// Processes requests until `is_enough` holds. Returns `false` on timeout.
     async fn work(
         &mut self,

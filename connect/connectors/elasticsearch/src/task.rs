@@ -41,6 +41,10 @@ impl SinkTask for SearchTask {
         })
     }
 
+    fn accepts_json_text(&self) -> bool {
+        self.running.as_ref().is_some_and(|running| !running.reads_values())
+    }
+
     fn open<'a>(
         &'a mut self,
         partitions: &'a [OpenedPartition],

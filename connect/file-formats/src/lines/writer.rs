@@ -11,6 +11,8 @@ use crate::{FileError, FormatKind};
 use connect_api::json;
 
 const BLOCK_BYTES: usize = 256 << 10;
+/// Capacity for the value that fills a block.
+const SPARE_BYTES: usize = 8 << 10;
 
 #[derive(Debug)]
 pub(crate) struct Writer {
@@ -18,11 +20,19 @@ pub(crate) struct Writer {
     settings: Arc<Settings>,
     gzip: Option<Gzip>,
     block: Vec<u8>,
+    /// Set after a full uncompressed block. The next one is then allocated whole, not by doubling.
+    expects_full_block: bool,
 }
 
 impl Writer {
     pub(crate) fn new(kind: FormatKind, settings: Arc<Settings>) -> Writer {
-        Writer { kind, gzip: settings.gzip.map(Gzip::new), settings, block: Vec::new() }
+        Writer {
+            kind,
+            gzip: settings.gzip.map(Gzip::new),
+            settings,
+            block: Vec::new(),
+            expects_full_block: false,
+        }
     }
 
     fn append(&mut self, value: &SchemaAndValue) -> Result<(), DataError> {
@@ -55,6 +65,9 @@ impl Writer {
 
 impl Encoding for Writer {
     fn add(&mut self, value: &SchemaAndValue) -> Result<usize, DataError> {
+        if std::mem::take(&mut self.expects_full_block) {
+            self.block.reserve_exact(BLOCK_BYTES + SPARE_BYTES);
+        }
         let before = self.block.len();
         self.append(value).inspect_err(|_| self.block.truncate(before))?;
         self.block.extend_from_slice(super::separator(self.kind, &self.settings));
@@ -66,6 +79,7 @@ impl Encoding for Writer {
     }
 
     fn end_block(&mut self, out: &mut Vec<u8>) -> Result<(), FileError> {
+        self.expects_full_block = self.gzip.is_none() && self.is_block_full();
         let block = std::mem::take(&mut self.block);
         match &mut self.gzip {
             Some(gzip) => gzip.append(&block, out)?,

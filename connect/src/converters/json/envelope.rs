@@ -1,35 +1,56 @@
-//! The envelope `{"schema":…,"payload":…}`. One task's records mostly share a schema, so its text
-//! is written and parsed once.
+//! The envelope `{"schema":…,"payload":…}`. A task's records share few schemas, so the text around
+//! the payload is written and parsed once for each.
 
-use std::cell::OnceCell;
+use std::collections::VecDeque;
 
+use bytes::Bytes;
 use parking_lot::Mutex;
+use serde::Deserialize;
 use serde_json::Value as Json;
+use serde_json::value::RawValue;
 
+use super::direct::Decoder;
 use super::{DecimalFormat, parse, schema};
-use crate::api::{DataError, Schema};
+use crate::api::{DataError, Schema, SchemaAndValue};
 
 const SCHEMA: &str = "schema";
 const PAYLOAD: &str = "payload";
 
-/// Payloads with more opening brackets are parsed with the envelope, which counts towards the
-/// parser's depth limit.
-const MAX_BRACKETS: usize = 100;
+/// Limits of the cache in each direction. The latest schema is kept regardless of its size.
+const MAX_SCHEMAS: usize = 64;
+const MAX_TEXT_BYTES: usize = 1 << 20;
 
 #[derive(Debug, Default)]
 pub(super) struct Envelopes {
-    /// The last schema that was written, with the text before the payload.
-    written: Mutex<Option<(Schema, String)>>,
-    read: Mutex<Option<LastRead>>,
+    /// Schemas with the text before their payloads.
+    written: Mutex<VecDeque<(Schema, String)>>,
+    read: Mutex<VecDeque<Frame>>,
 }
 
+/// The text around the payload of a valid envelope.
 #[derive(Debug)]
-struct LastRead {
-    json: Json,
-    schema: Schema,
-    /// The text before the payload, built on the schema's second use. `None` if it does not
-    /// round-trip to `json`.
-    head: OnceCell<Option<String>>,
+struct Frame {
+    head: Vec<u8>,
+    tail: Vec<u8>,
+    decoder: Decoder,
+}
+
+impl Frame {
+    fn of(record: &[u8], schema: Option<Schema>) -> Option<Frame> {
+        #[derive(Deserialize)]
+        struct Envelope<'a> {
+            #[serde(borrow)]
+            payload: &'a RawValue,
+        }
+        let payload = serde_json::from_slice::<Envelope<'_>>(record).ok()?.payload.get();
+        let (head, rest) = record.split_at(payload.as_ptr().addr() - record.as_ptr().addr());
+        let (head, tail) = (head.to_vec(), rest[payload.len()..].to_vec());
+        Some(Frame { head, tail, decoder: Decoder::new(schema)? })
+    }
+
+    fn payload<'a>(&self, record: &'a [u8]) -> Option<&'a [u8]> {
+        record.strip_prefix(&self.head[..])?.strip_suffix(&self.tail[..])
+    }
 }
 
 impl Envelopes {
@@ -43,49 +64,59 @@ impl Envelopes {
         let Some(schema) = schema else {
             return out.extend_from_slice(br#"{"schema":null,"payload":"#);
         };
-        let mut last = self.written.lock();
-        last.take_if(|(known, _)| known != schema);
-        let (_, head) = last.get_or_insert_with(|| {
-            (schema.clone(), head(&schema::to_json(schema, decimals).to_string()))
-        });
-        out.extend_from_slice(head.as_bytes());
+        let mut heads = self.written.lock();
+        if promote(&mut heads, |(known, _)| (known == schema).then_some(())).is_none() {
+            let head = head(&schema::to_json(schema, decimals).to_string());
+            insert(&mut heads, (schema.clone(), head), |(_, head)| head.len());
+        }
+        out.extend_from_slice(heads[0].1.as_bytes());
     }
 
-    /// Parses an envelope into schema and payload.
-    pub(super) fn open(&self, bytes: &[u8]) -> Result<(Option<Schema>, Json), DataError> {
-        if let Some((schema, payload)) = self.open_known(bytes) {
-            return Ok((Some(schema), payload));
-        }
-        let (schema, payload) = split(parse(bytes)?)?;
-        Ok((schema.map(|json| self.schema_of(json)).transpose()?, payload))
+    /// Decodes only the payload, if the text around it is that of an earlier record.
+    pub(super) fn decode_known(
+        &self,
+        record: &Bytes,
+        replace_null: bool,
+    ) -> Option<SchemaAndValue> {
+        let mut frames = self.read.lock();
+        let payload = promote(&mut frames, |frame| frame.payload(record))?;
+        frames[0].decoder.decode(record, payload, replace_null)
     }
 
-    /// Parses only the payload, if the bytes are the last schema's head, one JSON value and a
-    /// closing brace.
-    fn open_known(&self, bytes: &[u8]) -> Option<(Schema, Json)> {
-        let last = self.read.lock();
-        let LastRead { schema, head, .. } = last.as_ref()?;
-        let payload = bytes.strip_prefix(head.get()?.as_ref()?.as_bytes())?.strip_suffix(b"}")?;
-        if payload.iter().filter(|byte| matches!(byte, b'[' | b'{')).count() > MAX_BRACKETS {
-            return None;
+    /// Parses an envelope into schema and payload, and remembers the text around the payload.
+    pub(super) fn open(&self, record: &[u8]) -> Result<(Option<Schema>, Json), DataError> {
+        let (schema, payload) = split(parse(record)?)?;
+        let schema = schema.as_ref().map(schema::from_json).transpose()?;
+        let mut frames = self.read.lock();
+        if frames.iter().all(|frame| frame.payload(record).is_none())
+            && let Some(frame) = Frame::of(record, schema.clone())
+        {
+            insert(&mut frames, frame, |frame| frame.head.len() + frame.tail.len());
         }
-        Some((schema.clone(), serde_json::from_slice(payload).ok()?))
+        Ok((schema, payload))
     }
+}
 
-    fn schema_of(&self, json: Json) -> Result<Schema, DataError> {
-        let mut last = self.read.lock();
-        if let Some(last) = last.as_ref().filter(|last| last.json == json) {
-            last.head.get_or_init(|| {
-                let text = json.to_string();
-                // The parser may round a float that was written exactly.
-                parse::<Json>(text.as_bytes()).is_ok_and(|back| back == json).then(|| head(&text))
-            });
-            return Ok(last.schema.clone());
-        }
-        let schema = schema::from_json(&json)?;
-        *last = Some(LastRead { json, schema: schema.clone(), head: OnceCell::new() });
-        Ok(schema)
+/// Moves the first matching entry of a cache to its front.
+fn promote<T, R>(cache: &mut VecDeque<T>, matches: impl Fn(&T) -> Option<R>) -> Option<R> {
+    let (at, found) =
+        cache.iter().enumerate().find_map(|(at, entry)| Some((at, matches(entry)?)))?;
+    if at > 0 {
+        let entry = cache.remove(at)?;
+        cache.push_front(entry);
     }
+    Some(found)
+}
+
+/// Adds an entry to the front of a cache, and evicts the least recently used ones.
+fn insert<T>(cache: &mut VecDeque<T>, entry: T, size: fn(&T) -> usize) {
+    let mut bytes = size(&entry);
+    cache.truncate(MAX_SCHEMAS - 1);
+    cache.retain(|entry| {
+        bytes += size(entry);
+        bytes <= MAX_TEXT_BYTES
+    });
+    cache.push_front(entry);
 }
 
 fn head(schema: &str) -> String {
@@ -119,52 +150,12 @@ fn no_envelope() -> DataError {
 mod tests {
     use super::*;
 
-    const HEAD: &str = r#"{"schema":{"type":"string","optional":false},"payload":"#;
-
-    fn assert_same_as_without_a_known_schema(rest: &str) {
-        let (known, first) = (Envelopes::default(), format!("{HEAD}1}}"));
-        known.open(first.as_bytes()).unwrap();
-        known.open(first.as_bytes()).unwrap();
-        assert!(known.open_known(first.as_bytes()).is_some());
-        for text in [format!("{HEAD}{rest}"), format!("{}{rest}", HEAD.replace("false", "true"))] {
-            assert_eq!(
-                known.open(text.as_bytes()),
-                Envelopes::default().open(text.as_bytes()),
-                "{text}"
-            );
-        }
-    }
-
     #[test]
-    fn schema_cache_does_not_change_results_or_errors() {
-        let pieces = [
-            "1",
-            "null",
-            r#""a}""#,
-            "{",
-            "}",
-            "[",
-            "]",
-            ",",
-            " ",
-            "\r\n",
-            r#","payload":"#,
-            r#","schema":"#,
-            r#""x":"#,
-        ];
-        let mut random = fastrand::Rng::with_seed(1);
-        for _ in 0..2000 {
-            let rest: String =
-                (0..random.usize(..5)).map(|_| random.choice(pieces).unwrap()).collect();
-            assert_same_as_without_a_known_schema(&rest);
-            assert_same_as_without_a_known_schema(&format!("{rest}}}"));
-        }
-        for depth in 90..135 {
-            assert_same_as_without_a_known_schema(&format!(
-                "{}{}}}",
-                "[".repeat(depth),
-                "]".repeat(depth)
-            ));
+    fn cache_is_limited_by_entries_and_bytes() {
+        for (size, kept) in [(1, MAX_SCHEMAS), (MAX_TEXT_BYTES / 2, 2), (2 * MAX_TEXT_BYTES, 1)] {
+            let mut cache = VecDeque::new();
+            (0..2 * MAX_SCHEMAS).for_each(|_| insert(&mut cache, size, |size| *size));
+            assert_eq!(cache.len(), kept);
         }
     }
 

@@ -1,20 +1,30 @@
 //! `org.apache.kafka.connect.json.JsonConverter`: JSON, alone or in an envelope
 //! `{"schema":…,"payload":…}`.
+//!
+//! Well-formed records are read in one pass, by `direct` or `text`. Any other record goes to the
+//! general parser, which defines the results and reports all errors.
 
 mod decimals;
 mod decode;
+#[cfg(test)]
+mod differential_tests;
+mod direct;
 mod envelope;
 mod lenient;
+mod scanner;
 mod schema;
 mod schemaless;
+mod text;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 
+use self::direct::Decoder;
 use self::envelope::Envelopes;
 use self::schemaless::Schemaless;
+use self::text::TextReader;
 use crate::api::json::Encoder;
 use crate::api::{
     Converter, ConverterPlugin, DataError, HeaderConverter, Role, Schema, SchemaAndValue,
@@ -56,6 +66,7 @@ pub struct JsonConverter {
     schemas: bool,
     /// The schema of records that are read without an envelope (KIP-1054).
     fixed_schema: Option<Schema>,
+    fixed_decoder: Option<Decoder>,
     decimals: DecimalFormat,
     replace_null: bool,
     envelopes: Envelopes,
@@ -65,7 +76,15 @@ pub struct JsonConverter {
 impl JsonConverter {
     pub fn new(schemas: bool, decimals: DecimalFormat, replace_null: bool) -> JsonConverter {
         let (envelopes, last_bytes) = Default::default();
-        JsonConverter { schemas, fixed_schema: None, decimals, replace_null, envelopes, last_bytes }
+        JsonConverter {
+            schemas,
+            fixed_schema: None,
+            fixed_decoder: None,
+            decimals,
+            replace_null,
+            envelopes,
+            last_bytes,
+        }
     }
 
     fn write(&self, value: &SchemaAndValue) -> Result<Option<Bytes>, DataError> {
@@ -91,6 +110,18 @@ impl JsonConverter {
         let Some(bytes) = bytes.filter(|bytes| !bytes.is_empty()) else {
             return Ok(SchemaAndValue::NULL);
         };
+        self.read_directly(bytes).map_or_else(|| self.read_generally(bytes), Ok)
+    }
+
+    fn read_directly(&self, bytes: &Bytes) -> Option<SchemaAndValue> {
+        match &self.fixed_decoder {
+            _ if !self.schemas => Decoder::default().decode(bytes, bytes, self.replace_null),
+            Some(decoder) => decoder.decode(bytes, bytes, self.replace_null),
+            None => self.envelopes.decode_known(bytes, self.replace_null),
+        }
+    }
+
+    fn read_generally(&self, bytes: &[u8]) -> Result<SchemaAndValue, DataError> {
         if !self.schemas {
             let Schemaless(value) = parse(bytes)?;
             return Ok(SchemaAndValue { schema: None, value });
@@ -130,6 +161,13 @@ impl Converter for JsonConverter {
     fn to_connect(&self, _topic: &str, bytes: Option<&Bytes>) -> Result<SchemaAndValue, DataError> {
         self.read(bytes)
     }
+
+    fn json_text_reader(&self) -> Option<Box<dyn Converter>> {
+        if self.schemas {
+            return None;
+        }
+        Some(Box::new(TextReader(JsonConverter::new(false, self.decimals, self.replace_null))))
+    }
 }
 
 impl HeaderConverter for JsonConverter {
@@ -166,7 +204,12 @@ impl JsonPlugin {
             )?;
         let (schemas, replace_null) =
             (parsed.is_true(SCHEMAS_ENABLE), parsed.is_true(REPLACE_NULL));
-        Ok(JsonConverter { fixed_schema, ..JsonConverter::new(schemas, decimals, replace_null) })
+        let fixed_decoder = fixed_schema.clone().and_then(|schema| Decoder::new(Some(schema)));
+        Ok(JsonConverter {
+            fixed_schema,
+            fixed_decoder,
+            ..JsonConverter::new(schemas, decimals, replace_null)
+        })
     }
 }
 
@@ -183,8 +226,7 @@ impl ConverterPlugin for JsonPlugin {
             ))
             .define(ConfigKey::with_default(CACHE_SIZE, ConfigType::Int, "1000").doc(
                 Importance::High,
-                "Kafka's size of the schema cache. Known for compatibility: the last schema is kept, which is what \
-                 records of one topic share.",
+                "Accepted for compatibility and ignored. The 64 most recently used schemas are cached.",
             ))
             .define(
                 ConfigKey::with_default(DECIMAL_FORMAT, ConfigType::String, "BASE64")

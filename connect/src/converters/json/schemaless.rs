@@ -1,4 +1,4 @@
-//! Parses JSON directly into schemaless values, without an intermediate tree.
+//! Schemaless values from the general parser, and the rule for repeated names.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -9,7 +9,7 @@ use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use crate::api::Value;
 
 /// Initial capacity of a non-empty object.
-const USUAL_FIELDS: usize = 8;
+pub(super) const USUAL_FIELDS: usize = 8;
 
 /// Objects with more fields are deduplicated with a hash table.
 const FEW_FIELDS: usize = 16;
@@ -73,14 +73,19 @@ impl<'de> Visitor<'de> for Reader {
             }
             fields.push((name, value));
         }
-        if fields.len() > FEW_FIELDS || has_repeated_name(&fields) {
-            fields = without_repeated_names(fields);
-        }
-        if fields.len() < fields.capacity() / 2 {
-            fields.shrink_to_fit();
-        }
-        Ok(Value::Map(fields))
+        Ok(object(fields))
     }
+}
+
+/// Builds a map from the members of a JSON object.
+pub(super) fn object(mut fields: Vec<(Value, Value)>) -> Value {
+    if fields.len() > FEW_FIELDS || has_repeated_name(&fields) {
+        fields = without_repeated_names(fields);
+    }
+    if fields.len() < fields.capacity() / 2 {
+        fields.shrink_to_fit();
+    }
+    Value::Map(fields)
 }
 
 fn text(name: &Value) -> &str {

@@ -11,8 +11,9 @@ use tokio::time::Instant;
 
 use super::SinkLoop;
 use super::state::{SinkState, same_partition};
-use crate::api::{ConnectError, SinkOffsets, SinkRecord};
+use crate::api::{ConnectError, SinkOffsets, SinkRecord, TopicPartition};
 use crate::providers::Hidden;
+use crate::runtime::conversion::unconverted;
 use crate::runtime::failure::{BACK_OFF, wait};
 use crate::runtime::stall::Step;
 
@@ -153,28 +154,26 @@ impl SinkLoop {
             }
         }
         at.supervision.progress.begin(Step::Put);
-        let mut converted = Vec::with_capacity(records.len());
         let mut next = SinkOffsets::new();
         for last in records.chunk_by(same_partition).filter_map(<[_]>::last) {
             next.insert(last.topic_partition(), last.offset + 1);
         }
-        let mut last_topic = None;
-        for record in records {
-            let partition = record.topic_partition();
-            if last_topic.as_ref() != Some(&record.topic) {
-                if !at.topics.contains(&record.topic) {
-                    self.reporter.topic_used_now(&record.topic).await;
-                    at.topics.insert(record.topic.clone());
-                }
-                last_topic = Some(record.topic.clone());
+        for TopicPartition { topic, .. } in next.keys() {
+            if !at.topics.contains(topic) {
+                self.reporter.topic_used_now(topic).await;
+                at.topics.insert(topic.clone());
             }
-            match self.conversion.convert(partition, record).await? {
-                // Avoid moving the large record through another future.
-                Some(record) if at.chain.is_empty() => converted.push(record),
-                Some(record) => {
-                    converted.extend(at.chain.apply_to_sink(&self.errors, record).await?);
-                }
-                None => {}
+        }
+        let mut converted = Vec::with_capacity(records.len());
+        for record in records {
+            let index = converted.len();
+            converted.push(unconverted(record.topic_partition(), record));
+            if !self.conversion.convert_in_place(&mut converted[index]).await? {
+                converted.pop();
+            } else if !at.chain.is_empty()
+                && let Some(record) = converted.pop()
+            {
+                converted.extend(at.chain.apply_to_sink(&self.errors, record).await?);
             }
         }
         self.put(at, converted, next).await

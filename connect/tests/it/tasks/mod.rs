@@ -5,6 +5,7 @@ mod budget;
 mod exactly_once;
 mod files;
 mod host;
+mod json_text;
 mod offset_topics;
 mod plugins;
 mod runs;

@@ -147,10 +147,11 @@ impl SourceTask for Numbers {
 }
 
 /// Rejects records while the file `closed` exists, and logs each effective call to the file
-/// `calls`.
+/// `calls`. Logs the JSON text of values to the file named by `texts`.
 #[derive(Default)]
 struct Gate {
     folder: PathBuf,
+    texts: Option<PathBuf>,
 }
 
 impl Gate {
@@ -164,10 +165,15 @@ impl SinkTask for Gate {
     fn start<'a>(
         &'a mut self,
         context: SinkTaskContext,
-        _: &'a Config,
+        config: &'a Config,
     ) -> BoxFuture<'a, Result<(), ConnectError>> {
         self.folder = context.connector.file("");
+        self.texts = config.get("texts").map(|name| context.connector.file(name));
         Box::pin(async { Ok(()) })
+    }
+
+    fn accepts_json_text(&self) -> bool {
+        true
     }
 
     fn open<'a>(
@@ -182,9 +188,15 @@ impl SinkTask for Gate {
         })
     }
 
-    fn put<'a>(&'a mut self, _: &'a [SinkRecord]) -> BoxFuture<'a, Result<(), ConnectError>> {
+    fn put<'a>(&'a mut self, records: &'a [SinkRecord]) -> BoxFuture<'a, Result<(), ConnectError>> {
         if self.folder.join("closed").exists() {
             return Box::pin(async { Err(ConnectError::retriable("the gate is closed")) });
+        }
+        if let Some(file) = &self.texts {
+            for SchemaAndValue { schema, value } in records.iter().map(|it| &it.record.value) {
+                let text = json::as_text(schema.as_ref(), value).unwrap_or(b"decoded");
+                append(file, &format!("{}\n", text.escape_ascii()));
+            }
         }
         self.called("put", Ok(()))
     }

@@ -28,6 +28,16 @@ impl Document<'_> {
         timestamp: Option<&Timestamp>,
     ) -> Result<(), String> {
         let (value, schema) = (&record.value.value, record.value.schema.as_ref());
+        if let Some(text) = connect_api::json::as_text(schema, value) {
+            if !text.starts_with(b"{") {
+                return Err(
+                    "a document must be a JSON object, and the value is a scalar or an array"
+                        .to_owned(),
+                );
+            }
+            self.body.extend_from_slice(text);
+            return Ok(());
+        }
         let time = record.timestamp_ms.map_or(Value::Null, Value::Int64);
         match value {
             Value::Struct(inner) => self.top(fields(inner), timestamp, &time),

@@ -7,6 +7,7 @@ use connect_api::{
     ConnectError, OpenedPartition, SinkOffsets, SinkRecord, SinkTask, SinkTaskContext,
     TopicPartition,
 };
+use connect_file_formats::FormatKind;
 use futures_util::future::{BoxFuture, join_all};
 
 use super::bucket::Bucket;
@@ -78,6 +79,14 @@ impl SinkTask for ObjectSinkTask {
             let bucket = Bucket::new(store, settings, &context.connector.name);
             self.writing = Some(Writing::new(bucket, context.errant));
             Ok(())
+        })
+    }
+
+    fn accepts_json_text(&self) -> bool {
+        self.writing.as_ref().is_some_and(|writing| {
+            let Settings { formats: [values, ..], layout, .. } = &writing.bucket.settings;
+            values.as_ref().is_some_and(|format| format.kind() == FormatKind::Json)
+                && !layout.reads_values()
         })
     }
 

@@ -72,6 +72,21 @@ async fn record_with_rejected_key_is_in_no_file() {
     assert_eq!(reported, [1]);
 }
 
+#[tokio::test]
+async fn accepts_json_text_unless_fields_are_needed() {
+    for (more, expected) in [
+        ("", true),
+        ("format.class=AvroFormat", false),
+        ("partitioner.class=Field; partition.field.name=f", false),
+        ("partitioner.class=Daily; timestamp.extractor=RecordField", false),
+    ] {
+        let task = Task::open(&Arc::default(), &format!("{JSON}; {more}"), None).await;
+        assert_eq!(task.task.accepts_json_text(), expected, "{more}");
+    }
+    let records = [0, 1, 2].map(|at| record(at, json::text_value(format!("[{at}]").into())));
+    assert_eq!(written(JSON, &records).await.0, ["partition=0/t+0+0.json [0] [1] [2]"]);
+}
+
 #[test]
 fn a_problem_names_its_key() {
     for more in [
