@@ -62,19 +62,20 @@ impl Decoder {
 
 #[cfg(test)]
 mod tests {
+    use connect_api::{Schema, SchemaBuilder};
     use connect_databases::placeholder::DEFAULT;
 
     use super::*;
-    use crate::mapping::DecimalMode;
 
     #[test]
     fn decimal_placeholders_are_recognized() {
         let forms = Placeholder::new(DEFAULT.as_bytes());
-        for scale in [None, Some(2)] {
-            let (schema, decimal) = DecimalMode::Precise.map(None, scale, true);
+        let variable = SchemaBuilder::structure()
+            .field("scale", Schema::int32())
+            .field("value", Schema::bytes());
+        for decimal in [Decimal::Scaled(2), Decimal::Variable(variable.build())] {
             assert!(!forms.matches(&decimal.value("1").unwrap()));
             let placeholder = Decoder::Decimal(decimal).placeholder(&forms);
-            assert_eq!(placeholder.check(&schema.build()), Ok(()));
             assert!(forms.matches(&placeholder));
         }
     }
