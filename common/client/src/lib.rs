@@ -52,8 +52,8 @@ pub use config::{ClientConfig, ConfigError};
 pub use connection::{CallError, Connection, ConnectionConfig};
 pub use consumer::{
     AssignmentStrategy, Assignor, AutoOffsetReset, CommitError, ConsumeError, Consumer,
-    ConsumerConfig, ConsumerRecord, GroupMetadata, Isolation, Lease, RebalanceEvent,
-    RebalanceListener, UnknownStrategy,
+    ConsumerConfig, ConsumerRecord, EncodedPartition, GroupMetadata, Isolation, Lease,
+    RebalanceEvent, RebalanceListener, UnknownStrategy,
 };
 pub use error::{ApiError, ClientError};
 pub use group::heartbeats::streams::StreamsMember;

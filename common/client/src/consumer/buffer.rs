@@ -4,10 +4,11 @@ use std::collections::{HashSet, VecDeque};
 
 use bytes::Bytes;
 use protocol::messages::fetch_response::AbortedTransaction;
-use protocol::records::{Batch, Record, RecordIter, RecordsError, batches};
+use protocol::records::{Batch, RecordIter, RecordsError, batches};
 
 use super::ConsumerConfig;
 use super::config::Isolation;
+use super::polled::{Polled, Reading};
 
 /// Batches of one fetch response.
 #[derive(Debug, Default)]
@@ -103,36 +104,28 @@ impl Buffer {
         next.is_some_and(|batch| batch.header().partition_leader_epoch != self.current_epoch)
     }
 
-    /// Takes up to `max` records of one leader epoch and advances `position`.
-    pub(super) fn take(
+    /// Takes records of one leader epoch and advances `position`.
+    pub(super) fn take<T: Polled>(
         &mut self,
         position: &mut i64,
-        max: usize,
-        config: &ConsumerConfig,
-        mut give: impl FnMut(Record),
+        reading: &mut Reading<'_, T>,
     ) -> Result<(), RecordsError> {
-        let mut given = 0;
-        while given < max {
+        let wanted = reading.wanted;
+        while reading.wanted > 0 {
             if let Some(error) = &self.broken {
                 return Err(error.clone());
             }
             let Some(records) = &mut self.current else {
-                let is_over = given > 0 && self.is_epoch_over();
-                if is_over || !self.next_batch(position, config) {
+                let is_over = reading.wanted < wanted && self.is_epoch_over();
+                if is_over || !self.next_batch(position, reading.config) {
                     break;
                 }
                 continue;
             };
-            match records.next() {
-                // A fetch begins with the batch that the offset is in.
-                Some(Ok(record)) if record.offset < *position => {}
-                Some(Ok(record)) => {
-                    *position = record.offset + 1;
-                    given += 1;
-                    give(record);
-                }
-                Some(Err(error)) => self.broken = Some(error),
-                None => {
+            match T::take(records, position, reading) {
+                Ok(true) => {}
+                Err(error) => self.broken = Some(error),
+                Ok(false) => {
                     *position = self.current_end.max(*position);
                     self.current = None;
                 }

@@ -1,5 +1,6 @@
 use super::super::config::Isolation;
 use super::*;
+use crate::{ConsumerRecord, TopicPartition};
 use protocol::records::{BatchBuilder, Compression};
 
 fn batch(base_offset: i64, values: &[&str]) -> BatchBuilder {
@@ -44,11 +45,14 @@ impl Reader {
     }
 
     fn take(&mut self, max: usize) -> Result<Vec<String>, RecordsError> {
-        let mut values = Vec::new();
-        self.buffer.take(&mut self.position, max, &self.config, |r| {
-            values.push(String::from_utf8(r.value.unwrap().to_vec()).unwrap());
-        })?;
-        Ok(values)
+        let (partition, mut records) = (&TopicPartition::new("t", 0), Vec::<ConsumerRecord>::new());
+        let mut reading =
+            Reading { partition, config: &self.config, wanted: max, output: &mut records };
+        self.buffer.take(&mut self.position, &mut reading)?;
+        Ok(records
+            .into_iter()
+            .map(|r| String::from_utf8(r.value.unwrap().into()).unwrap())
+            .collect())
     }
 }
 

@@ -4,10 +4,10 @@
 use std::time::Instant;
 
 use protocol::Uuid;
-use protocol::records::{Record, RecordsError};
+use protocol::records::RecordsError;
 
-use super::ConsumerConfig;
 use super::buffer::{Buffer, Fetched};
+use super::polled::{Polled, Reading};
 use crate::TopicPartition;
 use crate::cluster::Leadership;
 
@@ -276,14 +276,12 @@ impl Cursor {
         self.not_before
     }
 
-    /// Returns up to `max` buffered records.
+    /// Moves buffered records to a poll's result.
     pub(super) fn give(
         &mut self,
-        max: usize,
-        config: &ConsumerConfig,
-        give: impl FnMut(Record),
+        reading: &mut Reading<'_, impl Polled>,
     ) -> Result<(), RecordsError> {
-        self.buffer.take(&mut self.position, max, config, give)
+        self.buffer.take(&mut self.position, reading)
     }
 
     /// Returns the last position, even while a reset is pending.

@@ -17,6 +17,7 @@ mod lease;
 mod membership;
 mod partitions;
 mod poll;
+mod polled;
 mod positions;
 mod rebalance;
 mod sticky;
@@ -50,6 +51,7 @@ pub use group_metadata::GroupMetadata;
 pub use lease::Lease;
 pub(crate) use lease::{ASK_AGAIN, Leave};
 use partitions::Partitions;
+pub use polled::EncodedPartition;
 use rebalance::Rebalance;
 pub(crate) use wire::{assignment as encode_assignment, partitions_of as decode_assignment};
 

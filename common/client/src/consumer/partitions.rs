@@ -6,10 +6,10 @@ use std::time::Instant;
 
 use protocol::{Str, Uuid};
 
-use super::ConsumeError;
 use super::buffer::Fetched;
 use super::cursor::{Cursor, Start, Ticket};
-use super::{ConsumerConfig, ConsumerRecord};
+use super::polled::{Polled, Reading};
+use super::{ConsumeError, ConsumerConfig};
 use crate::TopicPartition;
 use crate::cluster::Leadership;
 use crate::group::commit::Position;
@@ -297,12 +297,12 @@ impl Partitions {
 
     /// Takes up to `max` records round-robin. Visits each partition once, so its records share a
     /// leader epoch.
-    pub(super) fn take_records(
+    pub(super) fn take_records<T: Polled>(
         &mut self,
         max: usize,
         config: &ConsumerConfig,
-    ) -> Result<Vec<ConsumerRecord>, ConsumeError> {
-        let mut records = Vec::new();
+    ) -> Result<Vec<T>, ConsumeError> {
+        let (mut records, mut wanted) = (Vec::new(), max);
         let (first, count) = (self.turn, self.all.len());
         for i in 0..count {
             let at = (first + i) % count;
@@ -310,12 +310,11 @@ impl Partitions {
             if partition.paused {
                 continue;
             }
-            let topic: &Str = &partition.id.topic;
-            let number = partition.id.partition;
             let before = records.len();
-            let given = partition.cursor.give(max - records.len(), config, |record| {
-                records.push(ConsumerRecord::new(topic.clone(), number, record));
-            });
+            let mut reading =
+                Reading { partition: &partition.id, config, wanted, output: &mut records };
+            let given = partition.cursor.give(&mut reading);
+            wanted = reading.wanted;
             if records.len() > before {
                 partition.given_topic_id = partition.cursor.topic_id();
                 partition.given_epoch = partition.cursor.passed_epoch();
@@ -335,7 +334,7 @@ impl Partitions {
             if records.len() > before {
                 self.turn = (at + 1) % count;
             }
-            if records.len() >= max {
+            if wanted == 0 {
                 break;
             }
         }

@@ -52,7 +52,8 @@ fn fetch(partitions: &mut Partitions) -> Vec<Ticket> {
 }
 
 fn offsets(partitions: &mut Partitions, max: usize) -> Vec<(i32, i64)> {
-    let records = partitions.take_records(max, &ConsumerConfig::default()).unwrap();
+    let records =
+        partitions.take_records::<crate::ConsumerRecord>(max, &ConsumerConfig::default()).unwrap();
     records.iter().map(|r| (r.partition, r.offset)).collect()
 }
 

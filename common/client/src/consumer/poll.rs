@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::partitions::push_limited;
+use super::polled::{EncodedPartition, Polled};
 use super::rebalance::{Step, split};
 use super::{ConsumeError, Consumer, ConsumerRecord, RebalanceEvent, Shared, State};
 use crate::TopicPartition;
@@ -54,6 +55,19 @@ impl Consumer {
     /// Returns fetched records, waiting up to `timeout` for the first. The result is empty on
     /// timeout or when a rebalance needs handling ([`Consumer::take_rebalance_events`]).
     pub async fn poll(&self, timeout: Duration) -> Result<Vec<ConsumerRecord>, ConsumeError> {
+        self.poll_as(timeout).await
+    }
+
+    /// Like [`Consumer::poll`], but leaves the records encoded, for [`crate::Producer::forward`].
+    /// To keep batches whole, it can return up to twice `max_poll_records`.
+    pub async fn poll_encoded(
+        &self,
+        timeout: Duration,
+    ) -> Result<Vec<EncodedPartition>, ConsumeError> {
+        self.poll_as(timeout).await
+    }
+
+    async fn poll_as<T: Polled>(&self, timeout: Duration) -> Result<Vec<T>, ConsumeError> {
         let shared = &*self.shared;
         let _one = shared.polling.lock().await;
         let _in_poll = InPoll::begin(shared);
@@ -67,21 +81,24 @@ impl Consumer {
                 return Ok(Vec::new());
             }
             let is_member = shared.is_member();
-            let records = {
+            let (records, has_freed_space) = {
                 let mut state = shared.state.lock();
                 if let Some(error) = state.next_error() {
                     return Err(error);
                 }
-                if is_member {
+                let buffered = state.partitions.buffered_bytes();
+                let records = if is_member {
                     let most = shared.config.max_poll_records.max(1);
                     state.partitions.take_records(most, &shared.config)?
                 } else {
                     Vec::new()
-                }
+                };
+                (records, state.partitions.buffered_bytes() < buffered)
             };
-            // Buffer space may be free even without records, for example after dropping aborted
-            // ones.
-            shared.fetch.notify_one();
+            // Space is freed a whole response at a time, so most polls need not wake the fetcher.
+            if has_freed_space || records.is_empty() {
+                shared.fetch.notify_one();
+            }
             if !records.is_empty() {
                 return Ok(records);
             }

@@ -3,20 +3,23 @@
 use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
 
-use protocol::records::Compression;
+use protocol::records::{Compression, EncodedRecords};
 use protocol::{Str, Uuid};
 
-use super::batch::Batch;
+use super::batch::{Appendable, Batch};
 use super::delivery::{BatchDone, Place};
 use super::identity::Identity;
 use super::queue::{Answer, Finished, Gaps, PartitionQueue};
 use super::transaction::{Protocol, Transaction};
-use super::{ProduceError, ProducerConfig, ProducerRecord};
+use super::{ProduceError, ProducerConfig};
 use crate::TopicPartition;
 use crate::cluster::Snapshot;
 
 /// Bytes reserved in a request in addition to its batches.
 const REQUEST_OVERHEAD: usize = 512;
+/// Uncompressed size below which a batch is merged with others instead of being forwarded whole. A
+/// request holds one batch per partition, and costs more than compressing this much.
+const MIN_FORWARDED_BYTES: usize = 8 * 1024;
 /// Last Produce version that does not implicitly add partitions to the transaction.
 const LAST_VERSION_WITHOUT_ADDING: i16 = 11;
 
@@ -62,6 +65,8 @@ pub(super) struct Drained {
     /// Topics whose leaders are not known.
     pub(super) leaderless: HashSet<Str>,
     pub(super) needs_identity: bool,
+    /// Whether a drained partition has another batch ready.
+    pub(super) has_more: bool,
     /// Next wakeup time.
     pub(super) next: Option<Instant>,
 }
@@ -81,7 +86,7 @@ impl Accumulator {
             one_at_a_time: !config.idempotent && config.max_in_flight == 1,
             gaps,
             compression: config.compression,
-            batch_size: config.batch_size_bytes,
+            batch_size: config.batch_size_bytes.min(config.max_request_bytes),
             linger: Duration::from_millis(config.linger_ms.into()),
             delivery_timeout: Duration::from_millis(config.delivery_timeout_ms.into()),
             max_request: config.max_request_bytes,
@@ -98,35 +103,77 @@ impl Accumulator {
     }
 
     /// `queue` is from [`Self::queue_of`].
+    #[inline]
     pub(super) fn append(
         &mut self,
         queue: usize,
         topic_id: Uuid,
-        record: &ProducerRecord,
+        record: impl Appendable,
         size: usize,
     ) -> Result<Appended, ProduceError> {
-        if let Some(transaction) = &mut self.transaction {
-            transaction.check_open("send").map_err(|_| ProduceError::Closed)?;
-            transaction.set_begun();
+        self.join_transaction()?;
+        let batch_size = self.batch_size.min(self.queues[queue].max_batch_bytes);
+        let filled = self.queues[queue].open_batch().map(|batch| batch.len());
+        let began = filled.is_none_or(|filled| filled + size > batch_size);
+        if began {
+            // A partition that has filled one batch will probably fill the next.
+            self.begin_batch(queue).reserve(filled.map_or(0, |_| batch_size));
         }
         let queue = &mut self.queues[queue];
         queue.topic_id = topic_id;
-        let fits = queue.open_batch().is_some_and(|b| b.len() + size <= self.batch_size);
-        let began = !fits;
-        if began {
-            let mut batch = Batch::new(self.next_number, self.compression, Instant::now());
-            batch.set_transactional(self.transaction.is_some());
-            self.incomplete.insert(batch.number, batch.done.clone());
-            self.next_number += 1;
-            queue.set_open(batch);
-        }
         let Some(batch) = queue.open_batch() else { return Err(ProduceError::Closed) };
         let place = batch.append(record, size)?;
-        let full = batch.len() >= self.batch_size;
+        let full = batch.len() >= batch_size;
         if full {
             queue.close_open();
         }
         Ok(Appended { place, wake: began || full })
+    }
+
+    /// Enqueues the compressed batch that holds `records` and returns its number. Returns `None` if
+    /// they must be appended individually instead.
+    pub(super) fn append_whole(
+        &mut self,
+        queue: usize,
+        topic_id: Uuid,
+        records: &EncodedRecords,
+        size: usize,
+    ) -> Result<Option<u64>, ProduceError> {
+        let sizes = MIN_FORWARDED_BYTES..self.queues[queue].max_batch_bytes;
+        let Some(whole) = records.whole_batch().filter(|_| sizes.contains(&size)) else {
+            return Ok(None);
+        };
+        let codec = whole.header().compression()?;
+        let keeps_codec =
+            codec != Compression::None && [codec, Compression::None].contains(&self.compression);
+        if !keeps_codec || whole.bytes().len() > self.max_request {
+            return Ok(None);
+        }
+        self.join_transaction()?;
+        let whole = whole.for_forwarding(self.transaction.is_some());
+        let batch = self.begin_batch(queue);
+        batch.fill(&whole, size);
+        let number = batch.number;
+        self.queues[queue].topic_id = topic_id;
+        self.queues[queue].close_open();
+        Ok(Some(number))
+    }
+
+    #[inline]
+    fn join_transaction(&mut self) -> Result<(), ProduceError> {
+        if let Some(transaction) = &mut self.transaction {
+            transaction.check_open("send").map_err(|_| ProduceError::Closed)?;
+            transaction.set_begun();
+        }
+        Ok(())
+    }
+
+    fn begin_batch(&mut self, queue: usize) -> &mut Batch {
+        let mut batch = Batch::new(self.next_number, self.compression, Instant::now());
+        batch.set_transactional(self.transaction.is_some());
+        self.incomplete.insert(batch.number, batch.done.clone());
+        self.next_number += 1;
+        self.queues[queue].set_open(batch)
     }
 
     /// Returns the completion future of an incomplete batch.
@@ -180,7 +227,7 @@ impl Accumulator {
                 drained.finished.extend(queue.abandon());
                 continue;
             }
-            let oldest = queue.batches().map(|b| b.created).min();
+            let oldest = queue.batches().next().map(|b| b.created);
             sooner(&mut drained.next, oldest.map(|created| created + self.delivery_timeout));
             if self.one_at_a_time && queue.has_in_flight() {
                 continue;
@@ -223,6 +270,7 @@ impl Accumulator {
             *size += queue.next_len();
             let partition = queue.partition.clone();
             let batch = queue.take();
+            drained.has_more |= queue.ready_at(linger, now).is_some_and(|at| at <= now);
             let request = drained.requests.entry(leader).or_default();
             request.extend(batch.map(|batch| (partition, batch)));
         }

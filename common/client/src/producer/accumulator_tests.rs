@@ -1,5 +1,6 @@
 use super::*;
 use crate::cluster::{PartitionMetadata, TopicMetadata};
+use crate::{ApiError, ProducerRecord};
 
 const OLD: Uuid = Uuid([1; 16]);
 const NEW: Uuid = Uuid([2; 16]);
@@ -24,7 +25,7 @@ fn with_record(topic_id: Uuid) -> (Accumulator, Instant) {
     let mut accumulator = Accumulator::new(&config, Gaps::Allowed);
     let record = ProducerRecord::new("t", "v");
     let queue = accumulator.queue_of(TopicPartition::new("t", 2));
-    assert!(accumulator.append(queue, topic_id, &record, 10).is_ok());
+    assert!(accumulator.append(queue, topic_id, (&record, 0), 10).is_ok());
     (accumulator, Instant::now())
 }
 
@@ -63,7 +64,7 @@ fn single_in_flight_preserves_order_across_leader_change() {
     let mut accumulator = Accumulator::new(&config, Gaps::Allowed);
     let queue = accumulator.queue_of(TopicPartition::new("t", 0));
     for _ in 0..2 {
-        assert!(accumulator.append(queue, OLD, &ProducerRecord::new("t", "v"), 10).is_ok());
+        assert!(accumulator.append(queue, OLD, (&ProducerRecord::new("t", "v"), 0), 10).is_ok());
     }
     let now = Instant::now();
     let snapshot = said(OLD, 1, now);
@@ -79,4 +80,23 @@ fn single_in_flight_preserves_order_across_leader_change() {
         accumulator.take_answer(&partition, batch, answer, now);
     }
     assert_eq!(next(&mut accumulator).unwrap().1.number, 1);
+}
+
+#[test]
+fn batches_shrink_after_the_topic_rejects_their_size() {
+    let config = ProducerConfig { idempotent: false, linger_ms: 0, ..ProducerConfig::default() };
+    let mut accumulator = Accumulator::new(&config, Gaps::Allowed);
+    let queue = accumulator.queue_of(TopicPartition::new("t", 0));
+    let record = ProducerRecord::new("t", vec![0; 100]);
+    let count_batches = |accumulator: &mut Accumulator| {
+        let append = |_| accumulator.append(queue, OLD, (&record, 0), 100).unwrap().place.batch;
+        (0..20).map(append).collect::<HashSet<_>>().len()
+    };
+    assert_eq!(count_batches(&mut accumulator), 1);
+    let now = Instant::now();
+    let requests = accumulator.drain(&said(OLD, 1, now), now, |_| true).requests;
+    let (partition, batch) = requests.into_values().flatten().next().unwrap();
+    let too_large = Answer::Refused(ApiError::new(protocol::ErrorCode::MESSAGE_TOO_LARGE));
+    accumulator.take_answer(&partition, batch, too_large, now);
+    assert_eq!(count_batches(&mut accumulator), 2);
 }

@@ -3,13 +3,14 @@
 use std::time::Instant;
 
 use bytes::{Bytes, BytesMut};
-use protocol::records::{BATCH_OVERHEAD, BatchBuilder, Compression, RecordsError, crc_of};
+use protocol::records::{
+    self, BATCH_OVERHEAD, BatchBuilder, Compression, EncodedRecord, RecordsError, crc_of,
+};
 
 use super::ProducerRecord;
 use super::delivery::{self, BatchDone, Outcome, Place};
 use super::identity::{Identity, sequence_after};
 use super::pieces::{Report, halves};
-use crate::types::now_ms;
 
 /// Field offsets in the batch header.
 const CRC_AT: usize = 17;
@@ -19,6 +20,30 @@ const PRODUCER_ID_AT: usize = 43;
 enum Body {
     Open(Box<BatchBuilder>),
     Built(Bytes),
+}
+
+/// A record that a batch accepts.
+pub(super) trait Appendable {
+    /// Returns the record's index and timestamp.
+    fn append_to(self, builder: &mut BatchBuilder) -> Result<(i32, i64), RecordsError>;
+}
+
+/// A record, and the timestamp to use if it has none.
+impl Appendable for (&ProducerRecord, i64) {
+    #[inline]
+    fn append_to(self, builder: &mut BatchBuilder) -> Result<(i32, i64), RecordsError> {
+        let (record, now_ms) = self;
+        let timestamp_ms = record.timestamp_ms.unwrap_or(now_ms);
+        let (key, value) = (record.key.as_deref(), record.value.as_deref());
+        Ok((builder.append(timestamp_ms, key, value, &record.headers)?, timestamp_ms))
+    }
+}
+
+impl Appendable for EncodedRecord<'_> {
+    #[inline]
+    fn append_to(self, builder: &mut BatchBuilder) -> Result<(i32, i64), RecordsError> {
+        Ok((builder.append_encoded(self)?, self.timestamp()))
+    }
 }
 
 /// A batch of one partition.
@@ -77,15 +102,27 @@ impl Batch {
         }
     }
 
+    /// Allocates memory for `bytes` of records.
+    pub(super) fn reserve(&mut self, bytes: usize) {
+        if let Body::Open(builder) = &mut self.body {
+            builder.reserve(bytes);
+        }
+    }
+
+    /// Fills an empty batch with a complete one.
+    pub(super) fn fill(&mut self, batch: &records::Batch, room: usize) {
+        (self.count, self.room) = (batch.header().record_count, room);
+        self.body = Body::Built(batch.bytes().clone());
+    }
+
+    #[inline]
     pub(super) fn append(
         &mut self,
-        record: &ProducerRecord,
+        record: impl Appendable,
         room: usize,
     ) -> Result<Place, RecordsError> {
         let Body::Open(builder) = &mut self.body else { return Err(RecordsError::Unwritable) };
-        let timestamp_ms = record.timestamp_ms.unwrap_or_else(now_ms);
-        let (key, value) = (record.key.as_deref(), record.value.as_deref());
-        let index = builder.append(timestamp_ms, key, value, &record.headers)?;
+        let (index, timestamp_ms) = record.append_to(builder)?;
         self.room += room;
         self.count = builder.count();
         Ok(Place { batch: self.number, index, timestamp_ms })
@@ -181,7 +218,7 @@ mod tests {
         let record = ProducerRecord { timestamp_ms: Some(5), ..ProducerRecord::new("t", "value") };
         let built = |stamps: &[(i64, i16, i32)]| {
             let mut batch = Batch::new(0, Compression::Lz4, now);
-            batch.append(&record, 100).unwrap();
+            batch.append((&record, 0), 100).unwrap();
             for (id, epoch, sequence) in stamps {
                 batch.set_stamp(Identity { id: *id, epoch: *epoch }, *sequence);
                 batch.bytes().unwrap();
@@ -189,9 +226,6 @@ mod tests {
             batch.bytes().unwrap()
         };
         assert_eq!(built(&[(1, 2, 3), (7, 0, 70)]), built(&[(7, 0, 70)]));
-        protocol::records::Batch::parse(&built(&[(1, 2, 3), (7, 0, 70)]))
-            .unwrap()
-            .verify_crc()
-            .unwrap();
+        records::Batch::parse(&built(&[(1, 2, 3), (7, 0, 70)])).unwrap().verify_crc().unwrap();
     }
 }

@@ -56,6 +56,17 @@ impl Deliveries {
         self.results_of(&self.outcomes().await).collect()
     }
 
+    /// Waits for all records and returns their offsets, as in [`RecordMetadata::offset`]. A record
+    /// that failed has none.
+    pub async fn offsets(&self) -> Vec<Option<i64>> {
+        let (outcomes, mut offsets) = (self.outcomes().await, Vec::with_capacity(self.len()));
+        for run in self.records.chunk_by(|a, b| a.batch == b.batch) {
+            let batch = outcomes.get(&run[0].batch);
+            offsets.extend(run.iter().map(|place| Some(batch?.locate(*place).ok()?.1)));
+        }
+        offsets
+    }
+
     async fn outcomes(&self) -> BTreeMap<u64, Outcomes> {
         let mut outcomes = BTreeMap::new();
         for (number, done) in &self.batches {
@@ -72,13 +83,22 @@ impl Deliveries {
         self.records.iter().map(of)
     }
 
-    /// `done` is called for the first record of a batch.
+    pub(super) fn reserve(&mut self, records: usize) {
+        self.records.reserve(records);
+    }
+
+    /// Adds a record. `known` caches the number of a batch that was already added, to avoid a
+    /// lookup. `done` is called for the first record of a batch.
+    #[inline]
     pub(super) fn push(
         &mut self,
         place: Place,
+        known: &mut Option<u64>,
         done: impl FnOnce() -> Result<BatchDone, ProduceError>,
     ) -> Result<(), ProduceError> {
-        if let Entry::Vacant(entry) = self.batches.entry(place.batch) {
+        if known.replace(place.batch) != Some(place.batch)
+            && let Entry::Vacant(entry) = self.batches.entry(place.batch)
+        {
             entry.insert(done()?);
         }
         self.records.push(place);

@@ -130,25 +130,32 @@ pub(super) enum Outcomes {
 impl Outcomes {
     /// Returns the result of one record.
     pub(super) fn of(&self, place: Place) -> Result<RecordMetadata, ProduceError> {
-        let (outcome, index) = match self {
-            Self::Same(outcome) => (outcome, place.index),
-            Self::Pieces(pieces) => {
-                let piece = pieces.iter().rfind(|piece| piece.first <= place.index);
-                let piece = piece.ok_or(ProduceError::Closed)?;
-                (&piece.outcome, place.index - piece.first)
-            }
-        };
-        let written = outcome.as_ref().map_err(ProduceError::clone)?;
-        let offset = match written.base_offset {
-            -1 => -1,
-            base => base + i64::from(index),
-        };
+        let (written, offset) = self.locate(place).map_err(ProduceError::clone)?;
         Ok(RecordMetadata {
             topic: written.partition.topic.clone(),
             partition: written.partition.partition,
             offset,
             timestamp_ms: written.append_time_ms.unwrap_or(place.timestamp_ms),
         })
+    }
+
+    /// Returns a record's acknowledgement and offset.
+    #[inline]
+    pub(super) fn locate(&self, place: Place) -> Result<(&Written, i64), &ProduceError> {
+        let (outcome, index) = match self {
+            Self::Same(outcome) => (outcome, place.index),
+            Self::Pieces(pieces) => {
+                let piece = pieces.iter().rfind(|piece| piece.first <= place.index);
+                let piece = piece.ok_or(&ProduceError::Closed)?;
+                (&piece.outcome, place.index - piece.first)
+            }
+        };
+        let written = outcome.as_ref()?;
+        let offset = match written.base_offset {
+            -1 => -1,
+            base => base + i64::from(index),
+        };
+        Ok((written, offset))
     }
 
     /// Returns the first failure, if any.

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use super::accumulator::Accumulator;
+use super::partitioner::Partitioner;
 use super::{Deliveries, Delivery, ProduceError, Producer, ProducerRecord, Shared};
+use crate::types::now_ms;
 use crate::{TopicMetadata, TopicPartition};
 
 /// Maximum records appended per lock acquisition, to avoid stalling the sender task.
@@ -13,7 +15,16 @@ const MAX_RUN: usize = 512;
 struct Target {
     topic: Arc<TopicMetadata>,
     /// The queues of the partitions that the run has written to.
-    queues: Vec<Option<usize>>,
+    queues: Vec<Option<Queue>>,
+    /// Index of the topic in the partitioner.
+    sticky: usize,
+}
+
+#[derive(Clone)]
+struct Queue {
+    index: usize,
+    /// The batch that the run last appended to.
+    batch: Option<u64>,
 }
 
 impl Producer {
@@ -27,12 +38,19 @@ impl Producer {
         mut records: &[ProducerRecord],
         deliveries: &mut Deliveries,
     ) -> Result<(), ProduceError> {
+        deliveries.reserve(records.len());
         while let Some(first) = records.first() {
             let before = deliveries.len();
-            self.shared.take_run(records, deliveries)?;
+            let mut wake = false;
+            let taken = self.shared.take_run(records, deliveries, &mut wake);
+            // The sender would otherwise wake up only to wait for the run's lock.
+            if wake {
+                self.shared.wake.notify_one();
+            }
+            taken?;
             if deliveries.len() == before {
-                let Delivery { done, place } = self.send_one(first).await?;
-                deliveries.push(place, || Ok(done))?;
+                let Delivery { done, place } = Box::pin(self.send_one(first)).await?;
+                deliveries.push(place, &mut None, || Ok(done))?;
             }
             records = records.get(deliveries.len() - before..).unwrap_or_default();
         }
@@ -46,28 +64,34 @@ impl Shared {
         &self,
         records: &[ProducerRecord],
         deliveries: &mut Deliveries,
+        wake: &mut bool,
     ) -> Result<(), ProduceError> {
+        let available = self.room.available_permits();
+        let sizes = records.iter().take(MAX_RUN).map(ProducerRecord::size);
+        let (count, bytes) = fitting(sizes, available);
+        let Some(mut room) = self.try_reserve(bytes) else { return Ok(()) };
+        let now_ms = now_ms();
         let mut partitioner = self.partitioner.lock();
         let mut accumulator = self.accumulator.lock();
         if self.closed.is_cancelled() {
             return Err(ProduceError::Closed);
         }
         let mut targets = Vec::new();
-        for record in records.iter().take(MAX_RUN) {
-            let size = self.size_of(record)?;
-            let permits = u32::try_from(size).unwrap_or(u32::MAX);
-            let Ok(room) = self.room.try_acquire_many(permits) else { break };
-            let Some(target) = self.target_of(record, &mut targets) else { break };
-            let partition = partitioner.partition(record, size, &target.topic, &self.config);
+        for record in &records[..count] {
+            let size = self.check_size(record.size())?;
+            let Some(target) = self.target_of(record, &mut targets, &mut partitioner) else {
+                break;
+            };
+            let partition =
+                partitioner.partition(target.sticky, record, size, &target.topic, &self.config);
             let Ok(partition) = partition else { break };
+            let topic_id = target.topic.id;
             let Some(queue) = target.queue(partition, &mut accumulator) else { break };
-            let appended = accumulator.append(queue, target.topic.id, record, size)?;
-            // The batch holds the buffer space until it completes.
-            room.forget();
-            if appended.wake {
-                self.wake.notify_one();
-            }
-            deliveries.push(appended.place, || accumulator.done(appended.place.batch))?;
+            let appended = accumulator.append(queue.index, topic_id, (record, now_ms), size)?;
+            room.spend(size);
+            *wake |= appended.wake;
+            let place = appended.place;
+            deliveries.push(place, &mut queue.batch, || accumulator.done(place.batch))?;
         }
         Ok(())
     }
@@ -77,27 +101,41 @@ impl Shared {
         &self,
         record: &ProducerRecord,
         targets: &'t mut Vec<Target>,
+        partitioner: &mut Partitioner,
     ) -> Option<&'t mut Target> {
         if let Some(known) = targets.iter().position(|target| target.topic.name == record.topic) {
             return targets.get_mut(known);
         }
         let topic = self.client.known_topic(&record.topic)?;
-        targets.push(Target { queues: vec![None; topic.partitions.len()], topic });
+        let sticky = partitioner.prepare(&topic);
+        targets.push(Target { sticky, queues: vec![None; topic.partitions.len()], topic });
         targets.last_mut()
     }
 }
 
 impl Target {
     /// Returns `None` if the partition must first be added to the transaction.
-    fn queue(&mut self, partition: i32, accumulator: &mut Accumulator) -> Option<usize> {
+    fn queue(&mut self, partition: i32, accumulator: &mut Accumulator) -> Option<&mut Queue> {
         let queue = self.queues.get_mut(usize::try_from(partition).ok()?)?;
         if queue.is_none() {
             let id = TopicPartition { topic: self.topic.name.clone(), partition };
             if accumulator.transaction.as_ref().is_some_and(|open| open.must_add(&id)) {
                 return None;
             }
-            *queue = Some(accumulator.queue_of(id));
+            *queue = Some(Queue { index: accumulator.queue_of(id), batch: None });
         }
-        *queue
+        queue.as_mut()
     }
+}
+
+/// Returns the count and sum of the leading `sizes` that fit into `limit`.
+pub(super) fn fitting(sizes: impl Iterator<Item = usize>, limit: usize) -> (usize, usize) {
+    let (mut count, mut bytes) = (0, 0);
+    for size in sizes {
+        if size > limit - bytes {
+            break;
+        }
+        (count, bytes) = (count + 1, bytes + size);
+    }
+    (count, bytes)
 }

@@ -2,13 +2,14 @@
 //!
 //! `partitioner` chooses the partition. `accumulator` holds the batches and manages order and
 //! sequence numbers, without I/O. `sender` is the task that sends them. `many` implements bulk
-//! sends.
+//! sends, and `forward` sends records that are already encoded.
 
 mod accumulator;
 mod batch;
 mod config;
 mod deliveries;
 mod delivery;
+mod forward;
 mod identity;
 mod many;
 mod partitioner;
@@ -24,11 +25,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use protocol::Str;
-use tokio::sync::{Notify, Semaphore};
+use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 use tokio_util::sync::CancellationToken;
 
 use crate::consumer::Leave;
-use crate::{Client, Lease, TopicPartition};
+use crate::types::now_ms;
+use crate::{Client, Lease, TopicMetadata, TopicPartition};
 use accumulator::Accumulator;
 pub use config::{Acks, ProducerConfig};
 pub use deliveries::Deliveries;
@@ -106,11 +108,51 @@ struct Shared {
 }
 
 impl Shared {
-    /// Returns the buffer space that `record` needs, or an error if it is too large.
-    fn size_of(&self, record: &ProducerRecord) -> Result<usize, ProduceError> {
-        let bytes = record.size();
+    /// Returns the size of a record, or an error if it is too large.
+    #[inline]
+    fn check_size(&self, bytes: usize) -> Result<usize, ProduceError> {
         let limit = self.config.max_request_bytes.min(self.config.buffer_bytes);
         if bytes > limit { Err(ProduceError::RecordTooLarge { bytes, limit }) } else { Ok(bytes) }
+    }
+
+    /// Limits `work` to `max_block_ms`.
+    async fn blocking<T>(
+        &self,
+        work: impl Future<Output = Result<T, ProduceError>>,
+    ) -> Result<T, ProduceError> {
+        let waited_ms = self.config.max_block_ms;
+        let result = tokio::time::timeout(Duration::from_millis(waited_ms.into()), work).await;
+        result.unwrap_or(Err(ProduceError::Blocked { waited_ms }))
+    }
+
+    fn try_reserve(&self, bytes: usize) -> Option<Reserved<'_>> {
+        let permit = self.room.try_acquire_many(u32::try_from(bytes).ok()?).ok()?;
+        Some(Reserved::new(&self.room, permit))
+    }
+
+    /// Waits for buffer space.
+    async fn reserve(&self, bytes: usize) -> Result<Reserved<'_>, ProduceError> {
+        if let Some(reserved) = self.try_reserve(bytes) {
+            return Ok(reserved);
+        }
+        let _short = ShortOfRoom::begin(self);
+        let permit = self.room.acquire_many(u32::try_from(bytes).unwrap_or(u32::MAX)).await;
+        Ok(Reserved::new(&self.room, permit.map_err(|_| ProduceError::Closed)?))
+    }
+
+    /// Returns a topic's metadata, refreshing it if it lacks `partition`.
+    async fn topic(
+        &self,
+        name: &Str,
+        partition: Option<i32>,
+    ) -> Result<Arc<TopicMetadata>, ProduceError> {
+        let limit = Duration::from_millis(self.config.max_block_ms.into());
+        let topic = self.client.topic_within(name, limit).await.map_err(ProduceError::Metadata)?;
+        if partition.is_none_or(|it| i64::from(it) < topic.partitions.len() as i64) {
+            return Ok(topic);
+        }
+        Box::pin(self.client.refresh_topics(std::slice::from_ref(name))).await;
+        Ok(self.client.known_topic(name).unwrap_or(topic))
     }
 
     /// Returns the state of the lease.
@@ -187,13 +229,8 @@ impl Producer {
     }
 
     async fn send_one(&self, record: &ProducerRecord) -> Result<Delivery, ProduceError> {
-        let shared = &self.shared;
-        let size = shared.size_of(record)?;
-        let limit = Duration::from_millis(shared.config.max_block_ms.into());
-        match tokio::time::timeout(limit, self.send_unlimited(record, size)).await {
-            Ok(result) => result,
-            Err(_) => Err(ProduceError::Blocked { waited_ms: shared.config.max_block_ms }),
-        }
+        let size = self.shared.check_size(record.size())?;
+        self.shared.blocking(self.send_unlimited(record, size)).await
     }
 
     async fn send_unlimited(
@@ -205,24 +242,13 @@ impl Producer {
         if shared.closed.is_cancelled() {
             return Err(ProduceError::Closed);
         }
-        let permits = u32::try_from(size).unwrap_or(u32::MAX);
-        let room = match shared.room.try_acquire_many(permits) {
-            Ok(room) => room,
-            Err(_) => {
-                let _short = ShortOfRoom::begin(shared);
-                shared.room.acquire_many(permits).await.map_err(|_| ProduceError::Closed)?
-            }
+        let mut room = shared.reserve(size).await?;
+        let topic = shared.topic(&record.topic, record.partition).await?;
+        let partition = {
+            let mut partitioner = shared.partitioner.lock();
+            let index = partitioner.prepare(&topic);
+            partitioner.partition(index, record, size, &topic, &shared.config)?
         };
-        let limit = Duration::from_millis(shared.config.max_block_ms.into());
-        let topic = shared.client.topic_within(&record.topic, limit).await;
-        let mut topic = topic.map_err(ProduceError::Metadata)?;
-        if record.partition.is_some_and(|it| i64::from(it) >= topic.partitions.len() as i64) {
-            // The topic may have grown since it was looked up.
-            Box::pin(shared.client.refresh_topics(std::slice::from_ref(&record.topic))).await;
-            topic = shared.client.known_topic(&record.topic).unwrap_or(topic);
-        }
-        let partition = shared.partitioner.lock().partition(record, size, &topic, &shared.config);
-        let partition = partition?;
         let target = TopicPartition { topic: topic.name.clone(), partition };
         if let Some(context) = &shared.transaction {
             context.add(shared, &target).await?;
@@ -233,12 +259,11 @@ impl Producer {
                 return Err(ProduceError::Closed);
             }
             let queue = accumulator.queue_of(target);
-            let appended = accumulator.append(queue, topic.id, record, size)?;
+            let appended = accumulator.append(queue, topic.id, (record, now_ms()), size)?;
             let done = accumulator.done(appended.place.batch)?;
             (appended, done)
         };
-        // The batch holds the buffer space until it completes.
-        room.forget();
+        room.spend(size);
         if appended.wake {
             shared.wake.notify_one();
         }
@@ -271,6 +296,31 @@ impl Producer {
         let flushed = self.flush().await;
         self.shared.room.close();
         flushed
+    }
+}
+
+/// Buffer space for records that are about to be appended. The unspent part is released on drop.
+struct Reserved<'a> {
+    room: &'a Semaphore,
+    bytes: usize,
+}
+
+impl<'a> Reserved<'a> {
+    fn new(room: &'a Semaphore, permit: SemaphorePermit<'a>) -> Self {
+        let bytes = permit.num_permits();
+        permit.forget();
+        Self { room, bytes }
+    }
+
+    /// Transfers space to a batch, which releases it on completion.
+    fn spend(&mut self, bytes: usize) {
+        self.bytes = self.bytes.saturating_sub(bytes);
+    }
+}
+
+impl Drop for Reserved<'_> {
+    fn drop(&mut self) {
+        self.room.add_permits(self.bytes);
     }
 }
 

@@ -10,18 +10,36 @@ use crate::{TopicMetadata, TopicPartition};
 /// Sticky partitioner for keyless records (KIP-794). Switches partition after a full batch.
 #[derive(Debug, Default)]
 pub(super) struct Partitioner {
-    sticky: HashMap<Str, Sticky>,
+    indexes: HashMap<Str, usize>,
+    topics: Vec<Sticky>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Sticky {
     partition: i32,
-    bytes: usize,
+    /// Bytes left until the next switch.
+    remaining: usize,
 }
 
 impl Partitioner {
+    /// Returns the stable index of a topic's state. Leaves a partition that has lost its leader.
+    pub(super) fn prepare(&mut self, topic: &TopicMetadata) -> usize {
+        let index = *self.indexes.entry(topic.name.clone()).or_insert_with(|| {
+            self.topics.push(Sticky::default());
+            self.topics.len() - 1
+        });
+        let sticky = &mut self.topics[index];
+        if !topic.partitions.iter().any(|p| p.id == sticky.partition && p.leader >= 0) {
+            sticky.remaining = 0;
+        }
+        index
+    }
+
+    /// `index` is from [`Self::prepare`].
+    #[inline]
     pub(super) fn partition(
         &mut self,
+        index: usize,
         record: &ProducerRecord,
         size: usize,
         topic: &TopicMetadata,
@@ -39,25 +57,22 @@ impl Partitioner {
             (Some(partition), _) if (0..count).contains(&partition) => Ok(partition),
             (Some(partition), _) => Err(unknown(partition)),
             (None, Some(key)) => Ok(partition_for_key(key, count)),
-            (None, None) => Ok(self.sticky(size, topic, config)),
+            (None, None) => Ok(self.topics[index].partition(size, topic, config)),
         }
     }
+}
 
-    fn sticky(&mut self, size: usize, topic: &TopicMetadata, config: &ProducerConfig) -> i32 {
-        let known = |p: i32| topic.partitions.iter().any(|m| m.id == p && m.leader >= 0);
-        if let Some(sticky) = self.sticky.get_mut(&topic.name)
-            && sticky.bytes < config.batch_size_bytes
-            && known(sticky.partition)
-        {
-            sticky.bytes += size;
-            return sticky.partition;
+impl Sticky {
+    fn partition(&mut self, size: usize, topic: &TopicMetadata, config: &ProducerConfig) -> i32 {
+        if self.remaining == 0 {
+            let available: Vec<i32> =
+                topic.partitions.iter().filter(|p| p.leader >= 0).map(|p| p.id).collect();
+            self.partition = fastrand::choice(available)
+                .unwrap_or_else(|| fastrand::i32(0..topic.partitions.len() as i32));
+            self.remaining = config.batch_size_bytes;
         }
-        let available: Vec<i32> =
-            topic.partitions.iter().filter(|p| p.leader >= 0).map(|p| p.id).collect();
-        let partition = fastrand::choice(available)
-            .unwrap_or_else(|| fastrand::i32(0..topic.partitions.len() as i32));
-        self.sticky.insert(topic.name.clone(), Sticky { partition, bytes: size });
-        partition
+        self.remaining = self.remaining.saturating_sub(size);
+        self.partition
     }
 }
 
@@ -129,13 +144,14 @@ mod tests {
         };
         let config = ProducerConfig { batch_size_bytes: 1000, ..Default::default() };
         let mut partitioner = Partitioner::default();
+        let index = partitioner.prepare(&topic);
         let record = ProducerRecord::new("t", "v");
         let chosen: Vec<i32> = (0..200)
-            .map(|_| partitioner.partition(&record, 100, &topic, &config).unwrap())
+            .map(|_| partitioner.partition(index, &record, 100, &topic, &config).unwrap())
             .collect();
         assert!(chosen.chunks(10).all(|c| c.iter().all(|p| *p == c[0])), "{chosen:?}");
         assert!(chosen.iter().any(|p| *p != chosen[0]));
         let beyond = ProducerRecord { partition: Some(100), ..record };
-        assert!(partitioner.partition(&beyond, 1, &topic, &config).is_err());
+        assert!(partitioner.partition(index, &beyond, 1, &topic, &config).is_err());
     }
 }

@@ -77,6 +77,8 @@ pub(super) struct PartitionQueue {
     pub(super) partition: TopicPartition,
     /// Topic id at partitioning time. Zero if the broker does not support ids.
     pub(super) topic_id: Uuid,
+    /// Limit on the uncompressed size of new batches, learned from those rejected as too large.
+    pub(super) max_batch_bytes: usize,
     /// Time since which metadata has consistently shown another topic without this partition.
     lacking_since: Option<Instant>,
     /// The batch still accepting records.
@@ -102,6 +104,7 @@ impl PartitionQueue {
         Self {
             partition,
             topic_id: Uuid::ZERO,
+            max_batch_bytes: usize::MAX,
             lacking_since: None,
             open: None,
             waiting: VecDeque::new(),
@@ -129,6 +132,7 @@ impl PartitionQueue {
         self.waiting.extend(self.open.take());
     }
 
+    /// Iterates over the unsent batches, oldest first.
     pub(super) fn batches(&self) -> impl Iterator<Item = &Batch> {
         self.waiting.iter().chain(&self.open)
     }
@@ -357,6 +361,13 @@ impl PartitionQueue {
     fn split(&mut self, batch: Batch, error: ApiError) -> Option<Finished> {
         match batch.split() {
             Ok(pieces) => {
+                if matches!(
+                    error.code,
+                    ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE
+                ) {
+                    let larger_half = pieces[0].len().max(pieces[1].len());
+                    self.max_batch_bytes = self.max_batch_bytes.min(larger_half);
+                }
                 self.recovering = true;
                 pieces.into_iter().for_each(|piece| self.put_back(piece));
                 None

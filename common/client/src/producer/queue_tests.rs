@@ -26,7 +26,7 @@ fn new_queue(batches: u64) -> Fixture {
     assert!(queue.set_identity(FIRST).is_empty());
     for number in 0..batches {
         let mut batch = Batch::new(number, Compression::None, now);
-        batch.append(&ProducerRecord::new("t", "v"), 10).unwrap();
+        batch.append((&ProducerRecord::new("t", "v"), 0), 10).unwrap();
         queue.set_open(batch);
     }
     queue.close_open();
@@ -34,7 +34,7 @@ fn new_queue(batches: u64) -> Fixture {
 }
 
 fn append(batch: &mut Batch, record: &ProducerRecord) -> Delivery {
-    Delivery { place: batch.append(record, 10).unwrap(), done: batch.done.clone() }
+    Delivery { place: batch.append((record, 0), 10).unwrap(), done: batch.done.clone() }
 }
 
 #[test]
@@ -183,7 +183,7 @@ fn only_invalid_records_of_rejected_batch_fail() {
     let deliveries: Vec<_> = (0..5).map(|i| append(&mut batch, &record(i))).collect();
     f.queue.set_open(batch);
     f.queue.set_open(Batch::new(2, Compression::None, f.now));
-    f.queue.open_batch().unwrap().append(&record(5), 10).unwrap();
+    f.queue.open_batch().unwrap().append((&record(5), 0), 10).unwrap();
     let mut written = Vec::new();
     while f.may_send() {
         let mut batch = f.take();

@@ -79,13 +79,14 @@ impl Sender {
         let is_free =
             |node| leave == Leave::Granted && in_flight.get(&node).is_none_or(|n| *n < most);
         let now = Instant::now();
-        let Drained { requests, finished, leaderless, needs_identity, mut next } = match leave {
-            Leave::Ended => {
-                self.shared.closed.cancel();
-                self.shared.accumulator.lock().close()
-            }
-            _ => self.shared.accumulator.lock().drain(&snapshot, now, is_free),
-        };
+        let Drained { requests, finished, leaderless, needs_identity, has_more, mut next } =
+            match leave {
+                Leave::Ended => {
+                    self.shared.closed.cancel();
+                    self.shared.accumulator.lock().close()
+                }
+                _ => self.shared.accumulator.lock().drain(&snapshot, now, is_free),
+            };
         self.finish(finished);
         if leave == Leave::Doubtful {
             next = next.map(|next| next.min(now + ASK_AGAIN));
@@ -101,6 +102,9 @@ impl Sender {
                 let sent = request::send(&shared, node, lane, max_version, batches).await;
                 Event::Sent { node, sent }
             }));
+        }
+        if has_more {
+            self.shared.wake.notify_one();
         }
         if needs_identity {
             self.ask_identity();

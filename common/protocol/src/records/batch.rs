@@ -1,7 +1,9 @@
 use bytes::{Bytes, BytesMut};
 
+use super::header::{CODEC_MASK, TRANSACTIONAL};
 use super::{
-    BatchHeader, MAX_DECOMPRESSED_BYTES, RecordIter, RecordsError, crc_of, lean::record_body,
+    BatchHeader, MAX_DECOMPRESSED_BYTES, NO_PRODUCER_EPOCH, NO_PRODUCER_ID, NO_SEQUENCE,
+    RecordIter, RecordsError, crc_of, lean::record_body,
 };
 
 /// One whole batch: its bytes and parsed header.
@@ -49,8 +51,26 @@ impl Batch {
     /// Returns a copy with the header's maximum timestamp set to `timestamp`.
     #[must_use]
     pub fn with_max_timestamp(&self, timestamp: i64) -> Self {
+        self.with_header(BatchHeader { max_timestamp: timestamp, ..self.header })
+    }
+
+    /// Returns a copy for another producer to send: at offset 0, without a leader epoch or producer.
+    #[must_use]
+    pub fn for_forwarding(&self, is_transactional: bool) -> Self {
+        let transactional = if is_transactional { TRANSACTIONAL } else { 0 };
+        self.with_header(BatchHeader {
+            base_offset: 0,
+            partition_leader_epoch: -1,
+            attributes: (self.header.attributes & CODEC_MASK) | transactional,
+            producer_id: NO_PRODUCER_ID,
+            producer_epoch: NO_PRODUCER_EPOCH,
+            base_sequence: NO_SEQUENCE,
+            ..self.header
+        })
+    }
+
+    fn with_header(&self, mut header: BatchHeader) -> Self {
         let mut bytes = BytesMut::from(&self.bytes[..]);
-        let mut header = BatchHeader { max_timestamp: timestamp, ..self.header };
         header.put(&mut bytes);
         header.crc = crc_of(&bytes);
         header.put(&mut bytes);
@@ -69,7 +89,7 @@ impl Batch {
     /// Like [`Batch::records`], with a custom limit in bytes.
     pub fn records_within(&self, limit: usize) -> Result<RecordIter, RecordsError> {
         let body = record_body(&self.header, &self.bytes, limit)?;
-        Ok(RecordIter::new(&self.header, body))
+        Ok(RecordIter::new(self.clone(), body))
     }
 }
 

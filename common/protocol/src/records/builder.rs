@@ -3,13 +3,15 @@ use bytes::Bytes;
 use super::header::{CONTROL, TRANSACTIONAL};
 use super::varint::{put_varint, put_varlong, varint_len, varlong_len};
 use super::{
-    BATCH_OVERHEAD, BatchHeader, Compression, LENGTH_PREFIX, NO_PRODUCER_EPOCH, NO_PRODUCER_ID,
-    NO_SEQUENCE, NO_TIMESTAMP, RecordsError, crc_of,
+    BATCH_OVERHEAD, BatchHeader, Compression, EncodedRecord, LENGTH_PREFIX, NO_PRODUCER_EPOCH,
+    NO_PRODUCER_ID, NO_SEQUENCE, NO_TIMESTAMP, RecordsError, crc_of,
 };
 use crate::Str;
 
 /// Maximum size of a record's length, attributes, timestamp, offset and three counts.
-const RECORD_OVERHEAD: usize = 5 + 1 + 10 + 5 + 5 + 5 + 5;
+pub(super) const RECORD_OVERHEAD: usize = 5 + 1 + 10 + 5 + 5 + 5 + 5;
+/// Maximum size of a header's two lengths.
+pub(super) const HEADER_OVERHEAD: usize = 5 + 5;
 
 /// Builder of a record batch with consecutive offsets.
 #[derive(Debug, Clone)]
@@ -59,19 +61,8 @@ impl BatchBuilder {
         value: Option<&[u8]>,
         headers: &[(Str, Option<Bytes>)],
     ) -> Result<i32, RecordsError> {
-        if self.count == 0 {
-            self.base_timestamp = timestamp;
-            self.max_timestamp = timestamp;
-        }
-        let timestamp_delta = timestamp.wrapping_sub(self.base_timestamp);
-        let len = record_len(timestamp_delta, self.count, key, value, headers);
-        let len = i32::try_from(len).map_err(|_| RecordsError::Unwritable)?;
-        let next = self.count.checked_add(1).ok_or(RecordsError::Unwritable)?;
+        let index = self.begin_record(timestamp, content_len(key, value, headers))?;
         let out = &mut self.buf;
-        put_varint(out, len);
-        out.push(0);
-        put_varlong(out, timestamp_delta);
-        put_varint(out, self.count);
         put_nullable(out, key);
         put_nullable(out, value);
         put_varint(out, headers.len() as i32);
@@ -79,6 +70,42 @@ impl BatchBuilder {
             put_nullable(out, Some(name.as_str().as_bytes()));
             put_nullable(out, value.as_deref());
         }
+        Ok(index)
+    }
+
+    /// Copies a record from another batch and returns its index.
+    ///
+    /// # Errors
+    /// As [`BatchBuilder::append`].
+    pub fn append_encoded(&mut self, record: EncodedRecord<'_>) -> Result<i32, RecordsError> {
+        let content = record.content();
+        let index = self.begin_record(record.timestamp(), content.len())?;
+        self.buf.extend_from_slice(content);
+        Ok(index)
+    }
+
+    /// Allocates memory for a batch of `bytes` before compression.
+    pub fn reserve(&mut self, bytes: usize) {
+        self.buf.reserve(bytes.saturating_sub(self.buf.len()));
+    }
+
+    /// Writes the fields that precede the key, and returns the record's index.
+    #[inline]
+    fn begin_record(&mut self, timestamp: i64, content_len: usize) -> Result<i32, RecordsError> {
+        if self.count == 0 {
+            self.base_timestamp = timestamp;
+            self.max_timestamp = timestamp;
+        }
+        let timestamp_delta = timestamp.wrapping_sub(self.base_timestamp);
+        let len = 1 + varlong_len(timestamp_delta) + varint_len(self.count) + content_len;
+        let len = i32::try_from(len).map_err(|_| RecordsError::Unwritable)?;
+        let next = self.count.checked_add(1).ok_or(RecordsError::Unwritable)?;
+        let out = &mut self.buf;
+        out.reserve(varint_len(len) + len as usize);
+        put_varint(out, len);
+        out.push(0);
+        put_varlong(out, timestamp_delta);
+        put_varint(out, self.count);
         self.max_timestamp = self.max_timestamp.max(timestamp);
         let index = self.count;
         self.count = next;
@@ -101,13 +128,16 @@ impl BatchBuilder {
     }
 
     /// Returns an upper bound of the bytes that a record adds to a batch.
+    #[inline]
     pub fn record_bound(
         key: Option<&[u8]>,
         value: Option<&[u8]>,
         headers: &[(Str, Option<Bytes>)],
     ) -> usize {
         let parts = key.map_or(0, <[u8]>::len) + value.map_or(0, <[u8]>::len);
-        let headers = headers.iter().map(|(n, v)| n.len() + v.as_ref().map_or(0, Bytes::len) + 10);
+        let headers = headers
+            .iter()
+            .map(|(n, v)| n.len() + v.as_ref().map_or(0, Bytes::len) + HEADER_OVERHEAD);
         RECORD_OVERHEAD + parts + headers.sum::<usize>()
     }
 
@@ -181,9 +211,8 @@ impl BatchBuilder {
     }
 }
 
-fn record_len(
-    timestamp_delta: i64,
-    offset_delta: i32,
+/// Returns the encoded size of the key, value and headers.
+fn content_len(
     key: Option<&[u8]>,
     value: Option<&[u8]>,
     headers: &[(Str, Option<Bytes>)],
@@ -194,18 +223,15 @@ fn record_len(
             nullable_len(Some(name.as_str().as_bytes())) + nullable_len(value.as_deref())
         })
         .sum();
-    1 + varlong_len(timestamp_delta)
-        + varint_len(offset_delta)
-        + nullable_len(key)
-        + nullable_len(value)
-        + varint_len(headers.len() as i32)
-        + headers_len
+    nullable_len(key) + nullable_len(value) + varint_len(headers.len() as i32) + headers_len
 }
 
+#[inline]
 fn nullable_len(bytes: Option<&[u8]>) -> usize {
     bytes.map_or(varint_len(-1), |b| varint_len(b.len() as i32) + b.len())
 }
 
+#[inline]
 fn put_nullable(out: &mut Vec<u8>, bytes: Option<&[u8]>) {
     match bytes {
         None => put_varint(out, -1),

@@ -1,5 +1,5 @@
 use std::fmt;
-use std::io::{Read, Write};
+use std::io::{BufRead, Read, Write};
 
 use bytes::Bytes;
 
@@ -105,7 +105,8 @@ impl Compression {
             }
             Self::Zstd => {
                 let level = level.unwrap_or(ZSTD_LEVEL);
-                zstd::stream::copy_encode(data, out, level).map_err(|e| failed(&e))?;
+                // Unlike a stream, this sizes the compressor's tables for the data.
+                out.extend(zstd::bulk::compress(data, level).map_err(|e| failed(&e))?);
             }
         }
         Ok(())
@@ -127,7 +128,7 @@ impl Compression {
             Self::None => Ok(data.to_vec()),
             Self::Gzip => self.read_all(flate2::read::MultiGzDecoder::new(data), limit),
             Self::Snappy => snappy::decompress(data, limit),
-            Self::Lz4 => self.read_all(lz4_flex::frame::FrameDecoder::new(data), limit),
+            Self::Lz4 => self.read_blocks(lz4_flex::frame::FrameDecoder::new(data), limit),
             Self::Zstd => {
                 self.check_zstd_frames(data)?;
                 let decoder = zstd::stream::read::Decoder::with_buffer(data);
@@ -159,6 +160,23 @@ impl Compression {
             return Err(RecordsError::TooLarge { limit });
         }
         Ok(out)
+    }
+
+    /// Copies whole blocks, so that the output of a single block is allocated once.
+    fn read_blocks(self, mut reader: impl BufRead, limit: usize) -> Result<Vec<u8>, RecordsError> {
+        let mut out = Vec::new();
+        loop {
+            let block = reader.fill_buf().map_err(|e| self.failed(&e))?;
+            let len = block.len();
+            if len == 0 {
+                return Ok(out);
+            }
+            if len > limit - out.len() {
+                return Err(RecordsError::TooLarge { limit });
+            }
+            out.extend_from_slice(block);
+            reader.consume(len);
+        }
     }
 
     fn failed(self, reason: &dyn fmt::Display) -> RecordsError {

@@ -2,7 +2,8 @@
 //!
 //! A batch is a 61-byte header ([`BatchHeader`]) and records, compressed or not. The broker looks
 //! at headers and, where it must, walks the records without copying ([`LeanRecords`]); clients
-//! decode them ([`Batch::records`]) and build them ([`BatchBuilder`]).
+//! decode them ([`Batch::records`]), forward them ([`EncodedRecords`]) and build them
+//! ([`BatchBuilder`]).
 //!
 //! Source: Kafka's `DefaultRecordBatch` and `DefaultRecord`; KIP-98 (format), KIP-110 (zstd).
 
@@ -10,6 +11,7 @@ mod batch;
 mod builder;
 mod compacted;
 mod compression;
+mod encoded;
 mod error;
 mod header;
 mod lean;
@@ -22,6 +24,7 @@ pub use batch::{Batch, Batches, batches};
 pub use builder::BatchBuilder;
 pub use compacted::{KeyedRecord, Retained};
 pub use compression::Compression;
+pub use encoded::{EncodedRecord, EncodedRecords};
 pub use error::RecordsError;
 pub use header::{
     BATCH_OVERHEAD, BatchHeader, LENGTH_PREFIX, TimestampType, crc_of, patch_base_offset,

@@ -68,8 +68,12 @@ impl<'a> Cursor<'a> {
 
     #[inline]
     fn unsigned(&mut self, max_bytes: u32) -> Option<u64> {
-        let mut value = 0u64;
-        for i in 0..max_bytes {
+        let first = self.byte()?;
+        if first < 0x80 {
+            return Some(first.into());
+        }
+        let mut value = u64::from(first & 0x7f);
+        for i in 1..max_bytes {
             let byte = self.byte()?;
             // The tenth byte of a long holds one bit.
             if i == 9 && byte > 1 {
@@ -84,14 +88,17 @@ impl<'a> Cursor<'a> {
     }
 }
 
+#[inline]
 pub(super) fn put_varint(out: &mut Vec<u8>, value: i32) {
     put_unsigned(out, u64::from(((value << 1) ^ (value >> 31)) as u32));
 }
 
+#[inline]
 pub(super) fn put_varlong(out: &mut Vec<u8>, value: i64) {
     put_unsigned(out, ((value << 1) ^ (value >> 63)) as u64);
 }
 
+#[inline]
 fn put_unsigned(out: &mut Vec<u8>, mut value: u64) {
     while value >= 0x80 {
         out.push(value as u8 | 0x80);
@@ -111,5 +118,5 @@ pub(super) fn varlong_len(value: i64) -> usize {
 }
 
 fn unsigned_len(value: u64) -> usize {
-    (64 - (value | 1).leading_zeros() as usize).div_ceil(7)
+    if value < 0x80 { 1 } else { (64 - value.leading_zeros() as usize).div_ceil(7) }
 }

@@ -1,6 +1,7 @@
 //! Tests of the codec against Kafka's own message definitions and against another implementation.
 
 mod bounds;
+mod encoded_records;
 mod every_message;
 mod oracle;
 mod schema;

@@ -15,6 +15,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use protocol::messages::{AddPartitionsToTxnRequest, EndTxnRequest, InitProducerIdRequest};
+use protocol::records::EncodedRecords;
 use protocol::{ErrorCode, Str};
 use verdict::Call;
 
@@ -143,6 +144,17 @@ impl TransactionalProducer {
         deliveries: &mut Deliveries,
     ) -> Result<(), TransactionError> {
         self.as_part(self.producer.send_all(records, deliveries)).await
+    }
+
+    /// As [`Producer::forward`], as a part of the transaction. A record that fails makes the
+    /// transaction fail.
+    pub async fn forward(
+        &self,
+        target: &TopicPartition,
+        batches: &[EncodedRecords],
+        deliveries: &mut Deliveries,
+    ) -> Result<(), TransactionError> {
+        self.as_part(self.producer.forward(target, batches, deliveries)).await
     }
 
     async fn as_part<T>(
