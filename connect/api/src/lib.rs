@@ -51,6 +51,7 @@ pub mod record;
 pub mod schema;
 pub mod sink;
 pub mod source;
+mod source_batch;
 pub mod transaction;
 pub mod transformation;
 pub mod value;
@@ -69,6 +70,7 @@ pub use sink::{
     ErrantRecordReporter, OpenedPartition, SinkConnector, SinkOffsets, SinkTask, SinkTaskContext,
 };
 pub use source::{Gauge, OffsetReader, SourceConnector, SourceTask, SourceTaskContext};
+pub use source_batch::{SourceBatch, SourceOffsets};
 pub use transaction::{
     ExactlyOnceSupport, TransactionContext, TransactionEnd, TransactionRequests,
 };

@@ -7,6 +7,7 @@ use futures_util::future::BoxFuture;
 use super::connector::{Connector, ConnectorContext};
 use super::error::ConnectError;
 use super::record::{OffsetMap, SourceRecord};
+use super::source_batch::SourceBatch;
 use super::transaction::{ExactlyOnceSupport, TransactionContext};
 use crate::config::Config;
 
@@ -79,6 +80,13 @@ pub trait SourceTask: Send {
 
     /// Returns the next records in order, or none. Should wait only briefly (about 100 ms).
     fn poll(&mut self) -> BoxFuture<'_, Result<Vec<SourceRecord>, ConnectError>>;
+
+    /// Returns the same records as [`SourceTask::poll`], in batches. The worker calls this one.
+    /// Override it to avoid building an offset for every record, and implement `poll` with
+    /// [`SourceBatch::flatten`].
+    fn poll_batches(&mut self) -> BoxFuture<'_, Result<Vec<SourceBatch>, ConnectError>> {
+        Box::pin(async { self.poll().await.map(SourceBatch::group) })
+    }
 
     /// Called after the records up to some earlier poll are acknowledged and their offsets
     /// committed.

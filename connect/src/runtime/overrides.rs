@@ -25,6 +25,9 @@ const CONSUMER_OVERRIDE: &str = "consumer.override.";
 /// killed worker's successor waits this long.
 const SESSION_TIMEOUT_MS: u32 = 10_000;
 
+/// Default `batch.size` of a task. With Kafka's 16 KiB, requests cost more than their records.
+const BATCH_BYTES: usize = 256 * 1024;
+
 /// Returns a producer config that retries indefinitely, as in Kafka Connect, so that broker
 /// restarts do not fail tasks.
 pub fn patient_producer() -> ProducerConfig {
@@ -40,7 +43,7 @@ pub fn patient_producer() -> ProducerConfig {
 /// # Errors
 /// If any connector override is invalid.
 pub fn producer(worker: &Config, connector: &Config) -> Result<ProducerConfig, Vec<ConfigProblem>> {
-    let mut config = patient_producer();
+    let mut config = ProducerConfig { batch_size_bytes: BATCH_BYTES, ..patient_producer() };
     pass_over(worker, "producer.", |key, value| set_producer(&mut config, key, value));
     apply(connector, PRODUCER_OVERRIDE, |key, value| set_producer(&mut config, key, value))?;
     Ok(config)

@@ -1,11 +1,12 @@
 //! The latest offset of each source partition that is to be committed.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use crate::api::{OffsetMap, canonical};
+use crate::api::{OffsetMap, SourceOffsets, canonical};
 use crate::kafka::offset_store::OffsetChange;
 
 #[derive(Debug, Default)]
@@ -14,27 +15,38 @@ pub(super) struct Pending {
     /// When the oldest pending offset was added.
     pub(super) since: Option<Instant>,
     offsets: BTreeMap<String, (Arc<OffsetMap>, OffsetMap)>,
-    /// The last record's partition and offset, newer than what `offsets` has for it. Most records
-    /// of a task share the partition.
-    last: Option<(Arc<OffsetMap>, OffsetMap)>,
+    /// The last record's batch and index, newer than what `offsets` has for its partition. Most
+    /// records of a task share the partition.
+    last: Option<(SourceOffsets, usize)>,
 }
 
 impl Pending {
-    pub(super) fn add(&mut self, partition: Arc<OffsetMap>, offset: OffsetMap) {
-        self.records += 1;
+    /// Adds consecutive records of a batch.
+    pub(super) fn add(&mut self, batch: &SourceOffsets, records: Range<usize>) {
+        self.records += records.len() as u64;
+        let Some(newest) = records.max() else { return };
+        match &mut self.last {
+            Some((last, index)) if last.ptr_eq(batch) => {
+                *index = newest;
+                return;
+            }
+            Some((last, _)) if last.partition() != batch.partition() => self.store_last(),
+            _ => {}
+        }
         self.since.get_or_insert_with(Instant::now);
-        if let Some(before) = self.last.replace((partition, offset))
-            && !self.last.as_ref().is_some_and(|(partition, _)| Arc::ptr_eq(partition, &before.0))
-        {
-            self.offsets.insert(canonical(&before.0), before);
+        self.last = Some((batch.clone(), newest));
+    }
+
+    fn store_last(&mut self) {
+        if let Some((batch, index)) = self.last.take() {
+            let partition = Arc::clone(batch.partition());
+            self.offsets.insert(canonical(&partition), (partition, batch.offset(index)));
         }
     }
 
-    pub(super) fn changes(&self) -> Vec<OffsetChange> {
-        let mut offsets: BTreeMap<_, _> = self.offsets.iter().collect();
-        let last = self.last.as_ref().map(|last| (canonical(&last.0), last));
-        offsets.extend(last.iter().map(|(name, last)| (name, *last)));
-        let offsets = offsets.into_values();
+    pub(super) fn changes(&mut self) -> Vec<OffsetChange> {
+        self.store_last();
+        let offsets = self.offsets.values();
         offsets.map(|(partition, offset)| ((**partition).clone(), Some(offset.clone()))).collect()
     }
 
@@ -52,14 +64,17 @@ mod tests {
     fn each_partition_has_the_offset_of_its_last_record() {
         let map = |number: usize| OffsetMap::from_iter([("n".to_owned(), number.into())]);
         // Equal partitions need not be the same allocation.
-        let partitions = [0, 1, 2, 0].map(|number| Arc::new(map(number)));
+        let batches = [0, 1, 2, 0].map(|number| SourceOffsets::new(Arc::new(map(number)), map));
         let mut random = fastrand::Rng::with_seed(1);
         let (mut pending, mut expected) = (Pending::default(), BTreeMap::new());
         for offset in 0..500 {
-            let partition = random.choice(&partitions).unwrap();
-            pending.add(Arc::clone(partition), map(offset));
+            let batch = random.choice(&batches).unwrap();
+            pending.add(batch, offset..offset + 1);
+            let partition = batch.partition();
             expected.insert(canonical(partition), ((**partition).clone(), Some(map(offset))));
-            assert_eq!(pending.changes(), expected.values().cloned().collect::<Vec<_>>());
+            if random.bool() {
+                assert_eq!(pending.changes(), expected.values().cloned().collect::<Vec<_>>());
+            }
         }
         assert_eq!(pending.clear(), 500);
         assert!(pending.changes().is_empty());

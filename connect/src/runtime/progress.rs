@@ -1,5 +1,7 @@
 //! Task progress, used for idle and stall detection.
 
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -11,6 +13,8 @@ use crate::api::Gauge;
 #[derive(Debug, Default)]
 pub struct Progress {
     counts: Mutex<Counts>,
+    /// Incremented whenever the task makes progress.
+    advances: AtomicU64,
     gauges: Mutex<Vec<Gauge>>,
 }
 
@@ -21,8 +25,6 @@ struct Counts {
     committed: u64,
     at_end: bool,
     step: Option<Step>,
-    /// Incremented whenever the task makes progress.
-    advances: u64,
     /// Maximum commit delay in normal operation.
     commit_interval: Duration,
     is_stalled: bool,
@@ -51,13 +53,12 @@ impl Progress {
     }
 
     pub(super) fn advance(&self) {
-        self.counts.lock().advances += 1;
+        self.advances.fetch_add(1, Relaxed);
     }
 
     pub(super) fn idle(&self) {
-        let mut counts = self.counts.lock();
-        counts.step = None;
-        counts.advances += 1;
+        self.advance();
+        self.counts.lock().step = None;
     }
 
     pub(super) fn set_commit_interval(&self, interval: Duration) {
@@ -65,11 +66,10 @@ impl Progress {
     }
 
     pub(super) fn sample(&self) -> Sample {
-        let Counts { delivered, committed, step, advances, commit_interval, .. } =
-            *self.counts.lock();
+        let Counts { delivered, committed, step, commit_interval, .. } = *self.counts.lock();
         Sample {
             step,
-            advances,
+            advances: self.advances.load(Relaxed),
             committed,
             has_uncommitted: committed < delivered,
             commit_interval,

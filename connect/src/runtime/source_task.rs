@@ -70,7 +70,7 @@ impl<R: Into<Reporter>> SourceParts<R> {
             self.conversion,
             self.topic_creation,
             Reserved::default(),
-            usize::MAX,
+            None,
         );
         let polling = Polling {
             task: self.task,

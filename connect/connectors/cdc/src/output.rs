@@ -1,5 +1,6 @@
 //! Batches changes into records with offsets, skipping those already delivered.
 
+mod batch;
 mod changes;
 mod snapshots;
 mod transaction;
@@ -8,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use connect_api::{ConnectRecord, DataError, Header, OffsetMap, Schema, SourceRecord, Value};
+use connect_api::{ConnectRecord, DataError, Header, OffsetMap, Schema, SourceBatch, Value};
 use tokio::sync::mpsc;
 
 use crate::envelope::{context_headers, named_struct, now_us, structure};
@@ -18,6 +19,7 @@ use crate::selection::TableName;
 use crate::settings::{Settings, SnapshotMode, TABLE};
 use crate::task::Shared;
 
+use self::batch::Batch;
 pub(crate) use self::changes::Change;
 pub(crate) use self::snapshots::Channels;
 use self::snapshots::Snapshots;
@@ -48,17 +50,17 @@ pub(crate) struct Output {
     /// The current transaction, if its metadata is enabled.
     transaction: Option<Transaction>,
     context_headers: Vec<Header>,
-    batch: Vec<SourceRecord>,
+    batch: Batch,
     /// Bytes read since the batch began. Values are views that keep these buffers alive.
     bytes: usize,
-    sender: mpsc::Sender<Vec<SourceRecord>>,
+    sender: mpsc::Sender<Vec<SourceBatch>>,
 }
 
 impl Output {
     pub(crate) fn new(
         shared: Arc<Shared>,
         mut position: Option<Position>,
-        sender: mpsc::Sender<Vec<SourceRecord>>,
+        sender: mpsc::Sender<Vec<SourceBatch>>,
     ) -> (Output, Channels) {
         if let Some(position) = &mut position {
             match shared.settings.snapshot {
@@ -74,13 +76,13 @@ impl Output {
             transaction: None,
             context_headers: context_headers(&shared.settings),
             shared,
+            batch: Batch::new(Arc::clone(&partition)),
             partition,
             position,
             changes: 0,
             ahead_since: None,
             last_heartbeat,
             table_offsets: BTreeMap::new(),
-            batch: Vec::new(),
             bytes: 0,
             sender,
         };
@@ -157,12 +159,7 @@ impl Output {
 
     /// Adds a record whose offset is the position.
     pub(crate) fn push(&mut self, record: ConnectRecord) {
-        let source_offset = self.position.as_ref().map(Position::offset).unwrap_or_default();
-        self.batch.push(SourceRecord {
-            record,
-            source_partition: Arc::clone(&self.partition),
-            source_offset,
-        });
+        self.batch.push(record, self.position.clone());
         self.ahead_since = None;
     }
 
@@ -179,7 +176,7 @@ impl Output {
     }
 
     pub(crate) fn has_records(&self) -> bool {
-        !self.batch.is_empty()
+        self.batch.len() > 0
     }
 
     pub(crate) fn is_full(&self) -> bool {
@@ -199,8 +196,7 @@ impl Output {
         }
         // The task is gone, so the reader is about to be aborted.
         let Ok(room) = self.sender.reserve().await else { return std::future::pending().await };
-        let next = Vec::with_capacity(self.batch.len());
-        room.send(std::mem::replace(&mut self.batch, next));
+        room.send(self.batch.take());
         self.bytes = 0;
     }
 
@@ -265,11 +261,7 @@ impl Output {
             self.table_offsets.clear();
         }
         self.table_offsets.insert(table.clone(), offset.clone());
-        self.batch.push(SourceRecord {
-            record: ConnectRecord::default(),
-            source_partition: Arc::new(self.table_partition(table)),
-            source_offset: offset,
-        });
+        self.batch.push_offset(self.table_partition(table), offset);
     }
 }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use connect_api::config::Config;
 use connect_api::{
-    ConnectError, OffsetMap, OffsetReader, SourceRecord, SourceTask, SourceTaskContext,
+    ConnectError, OffsetMap, OffsetReader, SourceBatch, SourceRecord, SourceTask, SourceTaskContext,
 };
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
@@ -114,7 +114,7 @@ pub(crate) struct CaptureTask {
 #[derive(Debug)]
 struct Running {
     shared: Arc<Shared>,
-    batches: mpsc::Receiver<Vec<SourceRecord>>,
+    batches: mpsc::Receiver<Vec<SourceBatch>>,
     /// None when it has ended.
     reader: Option<AbortOnDropHandle<Result<(), Failure>>>,
 }
@@ -158,6 +158,10 @@ impl SourceTask for CaptureTask {
     }
 
     fn poll(&mut self) -> BoxFuture<'_, Result<Vec<SourceRecord>, ConnectError>> {
+        Box::pin(async { self.poll_batches().await.map(SourceBatch::flatten) })
+    }
+
+    fn poll_batches(&mut self) -> BoxFuture<'_, Result<Vec<SourceBatch>, ConnectError>> {
         Box::pin(async move {
             let running = self
                 .running

@@ -2,7 +2,8 @@ use std::sync::Arc;
 
 use connect_api::config::Config;
 use connect_api::{
-    Connector, OffsetMap, OffsetReader, Schema, SchemaBuilder, SourceRecord, Type, Value,
+    Connector, OffsetMap, OffsetReader, Schema, SchemaBuilder, SourceBatch, SourceRecord, Type,
+    Value,
 };
 use futures_util::FutureExt;
 use proptest::prelude::*;
@@ -56,7 +57,7 @@ pub(crate) struct Fixture {
     pub(crate) output: Output,
     pub(crate) channels: Channels,
     pub(crate) table: Arc<Table>,
-    batches: tokio::sync::mpsc::Receiver<Vec<SourceRecord>>,
+    batches: tokio::sync::mpsc::Receiver<Vec<SourceBatch>>,
 }
 
 impl Fixture {
@@ -99,7 +100,7 @@ impl Fixture {
 
     pub(crate) fn records(&mut self) -> Vec<SourceRecord> {
         self.output.hand_over().now_or_never().unwrap();
-        self.batches.try_recv().unwrap_or_default()
+        SourceBatch::flatten(self.batches.try_recv().unwrap_or_default())
     }
 }
 

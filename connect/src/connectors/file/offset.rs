@@ -3,23 +3,12 @@
 //! `position` is as in Kafka. `checksum` is an extension that covers the preceding bytes. It is
 //! prefixed with the position, so it is ignored if a user changes only the position.
 
-use std::fmt::Write;
-use std::sync::LazyLock;
-
 use serde_json::Value;
 
 use crate::api::OffsetMap;
 
 pub const POSITION: &str = "position";
 const CHECKSUM: &str = "checksum";
-
-/// The longest position, a colon and a checksum.
-const MAX_CHECKSUM_BYTES: usize = 20 + 1 + 8;
-
-/// Template cloned for each line's offset, which avoids hashing the keys.
-static BLANK: LazyLock<OffsetMap> = LazyLock::new(|| {
-    [POSITION, CHECKSUM].into_iter().map(|key| (key.to_owned(), Value::Null)).collect()
-});
 
 /// The position from which reading resumes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -41,15 +30,9 @@ impl FileOffset {
 
     pub fn write(self) -> OffsetMap {
         let FileOffset { position, checksum } = self;
-        let Some(checksum) = checksum else {
-            return OffsetMap::from_iter([(POSITION.to_owned(), position.into())]);
-        };
-        let mut text = String::with_capacity(MAX_CHECKSUM_BYTES);
-        // Writing to a string cannot fail.
-        let _ = write!(text, "{position}:{checksum:08x}");
-        let mut offset = BLANK.clone();
-        for (blank, value) in offset.values_mut().zip([position.into(), text.into()]) {
-            *blank = value;
+        let mut offset = OffsetMap::from_iter([(POSITION.to_owned(), position.into())]);
+        if let Some(checksum) = checksum {
+            offset.insert(CHECKSUM.to_owned(), format!("{position}:{checksum:08x}").into());
         }
         offset
     }

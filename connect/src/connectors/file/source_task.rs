@@ -16,8 +16,8 @@ use super::source::{BATCH_SIZE, ENCODING, FILENAME, FileStreamSourceConnector, T
 use super::text;
 use super::text_reader::{Line, Seen, TextReader};
 use crate::api::{
-    ConnectError, ConnectRecord, Connector, OffsetMap, Schema, SchemaAndValue, SourceRecord,
-    SourceTask, SourceTaskContext, Value,
+    ConnectError, ConnectRecord, Connector, OffsetMap, Schema, SchemaAndValue, SourceBatch,
+    SourceOffsets, SourceRecord, SourceTask, SourceTaskContext, Value,
 };
 use crate::config::Config;
 
@@ -111,17 +111,18 @@ impl FileStreamSourceTask {
         }
     }
 
-    fn record(&self, line: Line, timestamp_ms: i64) -> SourceRecord {
-        SourceRecord {
-            record: ConnectRecord {
-                topic: self.topic.clone(),
-                value: SchemaAndValue::new(Schema::string(), Value::String(line.text)),
-                timestamp_ms: Some(timestamp_ms),
-                ..ConnectRecord::default()
-            },
-            source_partition: Arc::clone(&self.partition),
-            source_offset: FileOffset { position: line.end, checksum: line.checksum }.write(),
-        }
+    fn batch_of(&self, lines: Vec<Line>, timestamp_ms: i64) -> SourceBatch {
+        let offset = |line: &Line| FileOffset { position: line.end, checksum: line.checksum };
+        let offsets: Vec<_> = lines.iter().map(offset).collect();
+        let offsets =
+            SourceOffsets::new(Arc::clone(&self.partition), move |index| offsets[index].write());
+        let records = lines.into_iter().map(|line| ConnectRecord {
+            topic: self.topic.clone(),
+            value: SchemaAndValue::new(Schema::string(), Value::String(line.text)),
+            timestamp_ms: Some(timestamp_ms),
+            ..ConnectRecord::default()
+        });
+        SourceBatch::new(records.collect(), offsets)
     }
 }
 
@@ -157,6 +158,10 @@ impl SourceTask for FileStreamSourceTask {
     }
 
     fn poll(&mut self) -> BoxFuture<'_, Result<Vec<SourceRecord>, ConnectError>> {
+        Box::pin(async { self.poll_batches().await.map(SourceBatch::flatten) })
+    }
+
+    fn poll_batches(&mut self) -> BoxFuture<'_, Result<Vec<SourceBatch>, ConnectError>> {
         Box::pin(async move {
             if let Some(unchanged) = self.unchanged
                 && !self.has_changed(unchanged).await?
@@ -174,7 +179,7 @@ impl SourceTask for FileStreamSourceTask {
             }
             let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
             let now_ms = i64::try_from(now.as_millis()).unwrap_or(i64::MAX);
-            Ok(lines.into_iter().map(|line| self.record(line, now_ms)).collect())
+            Ok(vec![self.batch_of(lines, now_ms)])
         })
     }
 

@@ -1,13 +1,13 @@
 //! Determines a run's committable offsets.
 
 use client::ProduceError;
+use futures_util::FutureExt;
 use tokio_util::sync::CancellationToken;
 
 use super::Committer;
 use crate::api::ConnectError;
-use crate::runtime::acknowledgements::offsets_of;
 use crate::runtime::pending_offsets::Pending;
-use crate::runtime::sent_run::SentRun;
+use crate::runtime::sent_run::{Origin, SentRun};
 
 pub(super) enum End {
     /// A write failed, and the error is not tolerated or was not caused by the record.
@@ -32,31 +32,33 @@ impl Committer {
             () = abandoned.cancelled() => vec![(0, ProduceError::Closed)],
         };
         // An abandoned run is not waited for.
-        let offsets = match &run.to_acknowledge {
-            Some((deliveries, _)) if failures.is_empty() => offsets_of(deliveries).await,
-            _ => Vec::new(),
-        };
-        let (mut are_written, mut result) = (Vec::new(), Ok(()));
-        let (mut failures, mut topics) =
-            (failures.into_iter().peekable(), run.topics.iter().enumerate());
-        for origin in run.origins {
-            let mut is_written = origin.is_sent;
-            if origin.is_sent
-                && let Some((number, topic)) = topics.next()
-                && let Some((_, error)) = failures.next_if(|(failed, _)| *failed == number)
-            {
-                (is_written, result) = (false, self.tolerate(topic, &error));
-                if result.is_err() {
-                    break;
+        let offsets = run.to_acknowledge.as_ref().and_then(|(deliveries, _)| {
+            tokio::task::unconstrained(deliveries.offsets()).now_or_never()
+        });
+        let mut offsets = offsets.unwrap_or_default().into_iter();
+        let (mut failures, mut sent, mut result) = (failures.into_iter().peekable(), 0, Ok(()));
+        for Origin { batch, records, topic } in run.origins.spans() {
+            let mut records = records.clone();
+            if let Some(topic) = topic {
+                while result.is_ok()
+                    && let Some((failed, error)) =
+                        failures.next_if(|(failed, _)| *failed < sent + records.len())
+                {
+                    result = self.tolerate(topic, &error);
+                    if result.is_err() {
+                        records.end = records.start + (failed - sent);
+                    }
                 }
+                sent += records.len();
             }
-            pending.add(origin.partition, origin.offset);
-            if run.to_acknowledge.is_some() {
-                are_written.push(is_written);
+            if let Some((_, acknowledgements)) = &run.to_acknowledge {
+                acknowledgements
+                    .add(records.clone().map(|_| topic.as_ref().and_then(|_| offsets.next()?)));
             }
-        }
-        if let Some((_, acknowledgements)) = run.to_acknowledge {
-            acknowledgements.add(are_written, offsets);
+            pending.add(batch, records);
+            if result.is_err() {
+                break;
+            }
         }
         result
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use client::Deliveries;
 
-use crate::runtime::acknowledgements::{Acknowledgements, offsets_of};
+use crate::runtime::acknowledgements::Acknowledgements;
 use crate::runtime::source_task::pipeline::Output;
 
 /// Commits early at this many records, since the worker and task hold per-record state until the
@@ -40,6 +40,10 @@ impl Uncommitted {
         });
     }
 
+    pub(super) fn add_forwarded(&mut self, records: usize) {
+        self.sent.resize(self.sent.len() + records, Sent::Record);
+    }
+
     pub(super) fn is_full(&self) -> bool {
         self.sent.len() >= MAX_RECORDS
     }
@@ -59,11 +63,13 @@ impl Uncommitted {
     pub(super) async fn acknowledge(&mut self) {
         let mut offsets = Vec::new();
         for run in self.runs.drain(..) {
-            offsets.extend(offsets_of(&run).await);
+            offsets.extend(tokio::task::unconstrained(run.offsets()).await);
         }
-        let written = self.sent.iter().filter(|sent| **sent != Sent::Nothing).zip(offsets);
-        let offsets =
-            written.filter(|(sent, _)| **sent == Sent::Record).map(|(_, at)| at).collect();
-        self.acknowledgements.add(self.sent.drain(..).map(|sent| sent == Sent::Record), offsets);
+        let mut offsets = offsets.into_iter();
+        self.acknowledgements.add(self.sent.drain(..).map(|sent| match sent {
+            Sent::Record => offsets.next().flatten(),
+            Sent::Letter => offsets.next().and(None),
+            Sent::Nothing => None,
+        }));
     }
 }

@@ -10,7 +10,7 @@ use crate::api::{ConnectError, TransactionEnd};
 use crate::kafka::OffsetStore;
 use crate::runtime::pending_offsets::Pending;
 use crate::runtime::source_task::in_flight::{InFlight, cost_of};
-use crate::runtime::source_task::pipeline::{Output, Prepared};
+use crate::runtime::source_task::pipeline::{Forwarded, Output, Position};
 use crate::runtime::source_task::polling::{Polling, Writer};
 use crate::runtime::supervision::Supervision;
 use connect_group::TaskId;
@@ -71,11 +71,23 @@ impl TransactionWriter {
         result
     }
 
-    async fn send(&mut self, record: ProducerRecord) -> Result<(), ConnectError> {
+    async fn begin(&mut self) -> Result<(), ConnectError> {
         if !self.is_open {
             Box::pin(self.producer.begin_transaction()).await.map_err(failed)?;
             self.is_open = true;
         }
+        Ok(())
+    }
+
+    fn close_run(&mut self) {
+        let run = self.in_flight.close_run();
+        if let Some(uncommitted) = &mut self.uncommitted {
+            uncommitted.add_run(run);
+        }
+    }
+
+    async fn send(&mut self, record: ProducerRecord) -> Result<(), ConnectError> {
+        self.begin().await?;
         let bytes = cost_of(&record);
         if !self.in_flight.fits(bytes) {
             Box::pin(self.hand_over()).await?;
@@ -121,32 +133,47 @@ impl Writer for TransactionWriter {
         self.boundary.polled();
     }
 
-    async fn write(&mut self, index: usize, record: Prepared) -> Result<(), ConnectError> {
+    async fn write(&mut self, output: Output, at: Position<'_>) -> Result<(), ConnectError> {
         if let Some(uncommitted) = &mut self.uncommitted {
-            uncommitted.add(&record.output);
+            uncommitted.add(&output);
         }
-        match record.output {
+        match output {
             Output::Record(record) => self.send(record).await?,
             Output::Letter(letter) => {
                 Box::pin(self.send(fit(*letter, self.max_record_bytes))).await?;
             }
             Output::Nothing => {}
         }
-        self.pending.add(record.partition, record.offset);
-        match self.boundary.after_record(index) {
+        self.pending.add(at.batch, at.in_batch..at.in_batch + 1);
+        match self.boundary.after_record(at.in_poll) {
             Some(end) => Box::pin(self.end_transaction(end)).await,
             None => Ok(()),
         }
+    }
+
+    fn can_forward(&self) -> bool {
+        // The connector may end a transaction inside a batch.
+        !matches!(self.boundary, Boundary::Connector { .. })
+    }
+
+    async fn forward(&mut self, batch: Forwarded<'_>) -> Result<(), ConnectError> {
+        self.begin().await?;
+        let taken = self.in_flight.begin_forwarding(batch.cost).await;
+        self.supervision.check_ownership().await;
+        self.producer.forward(batch.target, batch.records, taken).await.map_err(failed)?;
+        self.close_run();
+        if let Some(uncommitted) = &mut self.uncommitted {
+            uncommitted.add_forwarded(batch.count);
+        }
+        self.pending.add(batch.offsets, 0..batch.count);
+        Ok(())
     }
 
     async fn hand_over(&mut self) -> Result<(), ConnectError> {
         if let Some((records, taken)) = self.in_flight.unsent() {
             self.supervision.check_ownership().await;
             self.producer.send_all(records, taken).await.map_err(failed)?;
-            let (run, _) = self.in_flight.close_run();
-            if let Some(uncommitted) = &mut self.uncommitted {
-                uncommitted.add_run(run);
-            }
+            self.close_run();
         }
         Ok(())
     }

@@ -14,7 +14,7 @@ use crate::runtime::budget::{MIN_SHARE_BYTES, Share};
 const MAX_RUN_BYTES: usize = MIN_SHARE_BYTES;
 
 /// Approximate per-record overhead for the source offset and delivery.
-const BOOKKEEPING_BYTES: usize = 256;
+pub(super) const BOOKKEEPING_BYTES: usize = 256;
 
 /// The bytes that a producer counts for a record.
 pub(crate) fn size_of_record(record: &ProducerRecord) -> usize {
@@ -33,41 +33,65 @@ pub(in crate::runtime) struct InFlight {
     /// The records of the open run and their cost.
     gathered: Vec<ProducerRecord>,
     gathered_bytes: usize,
+    /// Maximum cost of the open run. Zero until [`InFlight::wait_for_space`] begins the run.
+    max_gathered_bytes: usize,
     /// The first records of the open run, which the producer has taken.
     taken: Deliveries,
     /// Closed runs, oldest first, with their bytes.
     runs: VecDeque<(Arc<Deliveries>, usize)>,
+    closed_bytes: usize,
 }
 
 impl InFlight {
     pub(in crate::runtime) fn new(share: Share) -> InFlight {
         let (gathered, taken, runs) = Default::default();
-        InFlight { share, gathered, gathered_bytes: 0, taken, runs }
+        InFlight {
+            share,
+            gathered,
+            gathered_bytes: 0,
+            max_gathered_bytes: 0,
+            taken,
+            runs,
+            closed_bytes: 0,
+        }
     }
 
     /// Returns whether a record fits the open run and the share. If not, send and close the run
     /// first.
     pub(in crate::runtime) fn fits(&self, bytes: usize) -> bool {
-        self.gathered_bytes + bytes <= MAX_RUN_BYTES && self.has_capacity(bytes)
+        self.gathered_bytes + bytes <= self.max_gathered_bytes
     }
 
-    fn has_capacity(&self, bytes: usize) -> bool {
-        self.share.held() + bytes <= self.share.for_producer()
+    fn capacity(&self) -> usize {
+        self.share.for_producer().saturating_sub(self.closed_bytes)
+    }
+
+    fn update_share(&mut self) {
+        self.share.hold(self.closed_bytes + self.gathered_bytes);
     }
 
     /// Waits until a record of this cost fits into the share, or is the only one.
     pub(in crate::runtime) async fn wait_for_space(&mut self, bytes: usize) {
-        while !self.has_capacity(bytes) && self.wait_for_oldest().await {}
+        while bytes > self.capacity() && self.wait_for_oldest().await {}
+        self.max_gathered_bytes = self.capacity().min(MAX_RUN_BYTES);
+    }
+
+    /// Begins a run of encoded records with this cost. The previous run must be closed.
+    pub(in crate::runtime) async fn begin_forwarding(&mut self, bytes: usize) -> &mut Deliveries {
+        self.wait_for_space(bytes).await;
+        self.gathered_bytes = bytes;
+        self.update_share();
+        &mut self.taken
     }
 
     pub(in crate::runtime) fn gather(&mut self, record: ProducerRecord, bytes: usize) {
         self.gathered.push(record);
         self.gathered_bytes += bytes;
-        self.share.hold(self.share.held() + bytes);
     }
 
     /// Returns the arguments for `send_all`, or `None` if everything was sent.
     pub(in crate::runtime) fn unsent(&mut self) -> Option<(&[ProducerRecord], &mut Deliveries)> {
+        self.update_share();
         let unsent = self.gathered.get(self.taken.len()..).filter(|unsent| !unsent.is_empty())?;
         Some((unsent, &mut self.taken))
     }
@@ -83,14 +107,14 @@ impl InFlight {
         (first < self.gathered.len()).then(|| self.gathered.remove(first))
     }
 
-    /// Closes the open run, and returns its records. Those that the producer has not taken are
-    /// never sent.
-    pub(in crate::runtime) fn close_run(
-        &mut self,
-    ) -> (Arc<Deliveries>, std::vec::Drain<'_, ProducerRecord>) {
+    /// Closes the open run. Records that the producer has not taken are never sent.
+    pub(in crate::runtime) fn close_run(&mut self) -> Arc<Deliveries> {
+        self.gathered.clear();
+        self.max_gathered_bytes = 0;
+        self.closed_bytes += self.gathered_bytes;
         let taken = Arc::new(std::mem::take(&mut self.taken));
         self.runs.push_back((Arc::clone(&taken), std::mem::take(&mut self.gathered_bytes)));
-        (taken, self.gathered.drain(..))
+        taken
     }
 
     /// Releases the budget held by completed runs.
@@ -108,7 +132,8 @@ impl InFlight {
         let Some((deliveries, bytes)) = self.runs.front() else { return false };
         // Failures are handled by the committer or fail the transaction.
         deliveries.failures().await;
-        self.share.hold(self.share.held() - *bytes);
+        self.closed_bytes -= *bytes;
+        self.update_share();
         self.runs.pop_front();
         true
     }

@@ -1,20 +1,21 @@
 //! Transforms and converts source records.
 
 use std::collections::HashSet;
-use std::sync::Arc;
 
-use client::{ProduceError, ProducerRecord};
+use client::{ProduceError, ProducerRecord, TopicPartition};
 use protocol::Str;
+use protocol::records::EncodedRecords;
 
-use super::in_flight::size_of_record;
-use crate::api::{ConnectError, ConnectRecord, OffsetMap, SourceRecord};
+use super::in_flight::{BOOKKEEPING_BYTES, size_of_record};
+use crate::api::{ConnectError, ConnectRecord, SourceBatch, SourceOffsets, SourceRecord};
+use crate::plugins::is_byte_array_converter;
 use crate::providers::Hidden;
 use crate::runtime::conversion::SourceConversion;
 use crate::runtime::dead_letters::DeadLetters;
 use crate::runtime::letter::Letter;
 use crate::runtime::reporting::Reporter;
 use crate::runtime::reserved::Reserved;
-use crate::runtime::tolerance::Incident;
+use crate::runtime::tolerance::{Incident, Stage};
 use crate::runtime::topic_creation::TopicCreation;
 use crate::transforms::Chain;
 
@@ -27,20 +28,23 @@ pub(in crate::runtime) enum Output {
     Nothing,
 }
 
-#[derive(Debug)]
-pub(in crate::runtime) struct Prepared {
-    pub(in crate::runtime) output: Output,
-    pub(in crate::runtime) partition: Arc<OffsetMap>,
-    pub(in crate::runtime) offset: OffsetMap,
+/// A record's batch and indexes.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::runtime) struct Position<'a> {
+    pub(in crate::runtime) batch: &'a SourceOffsets,
+    pub(in crate::runtime) in_batch: usize,
+    pub(in crate::runtime) in_poll: usize,
 }
 
-impl Prepared {
-    /// Empties the record, so that a poll's memory is freed record by record.
-    pub(super) fn new(output: Output, record: &mut SourceRecord) -> Prepared {
-        record.record = ConnectRecord::default();
-        let offset = std::mem::take(&mut record.source_offset);
-        Prepared { output, partition: Arc::clone(&record.source_partition), offset }
-    }
+/// A batch that is produced without being decoded.
+#[derive(Debug)]
+pub(in crate::runtime) struct Forwarded<'a> {
+    pub(in crate::runtime) target: &'a TopicPartition,
+    pub(in crate::runtime) records: &'a [EncodedRecords],
+    pub(in crate::runtime) offsets: &'a SourceOffsets,
+    pub(in crate::runtime) count: usize,
+    /// The bytes that the budget counts for the records.
+    pub(in crate::runtime) cost: usize,
 }
 
 pub(in crate::runtime) struct Pipeline {
@@ -49,8 +53,10 @@ pub(in crate::runtime) struct Pipeline {
     topic_creation: TopicCreation,
     reserved: Reserved,
     /// The producer's size limit, checked here so that a record can be dead-lettered without
-    /// failing a transaction.
-    max_record_bytes: usize,
+    /// failing a transaction. `None` if unknown.
+    max_record_bytes: Option<usize>,
+    /// Whether keys, values and headers that are bytes pass through unchanged.
+    preserves_bytes: bool,
     known_topics: HashSet<Str>,
     /// The known topic of the last record, which most records share.
     last_topic: Option<Str>,
@@ -62,9 +68,12 @@ impl Pipeline {
         conversion: SourceConversion,
         topic_creation: TopicCreation,
         reserved: Reserved,
-        max_record_bytes: usize,
+        max_record_bytes: Option<usize>,
     ) -> Pipeline {
+        let stages = [Stage::KeyConverter, Stage::ValueConverter, Stage::HeaderConverter];
+        let mut classes = stages.into_iter().map(|stage| conversion.classes.of(stage));
         Pipeline {
+            preserves_bytes: chain.is_empty() && classes.all(is_byte_array_converter),
             chain,
             conversion,
             topic_creation,
@@ -75,33 +84,55 @@ impl Pipeline {
         }
     }
 
-    /// Leaves the record's partition and offset unchanged.
+    /// Returns `None` unless the batch is encoded and [`Pipeline::prepare`] would neither change
+    /// nor reject any of its records.
+    pub(super) fn forwarded<'a>(&self, batch: &'a SourceBatch) -> Option<Forwarded<'a>> {
+        let ((target, records), max_bytes) = (batch.as_encoded()?, self.max_record_bytes?);
+        if !self.preserves_bytes || self.reserved.check_write(&target.topic).is_err() {
+            return None;
+        }
+        let cost = records.iter().flat_map(EncodedRecords::iter).try_fold(0, |cost, record| {
+            // A record without a timestamp gets the current time.
+            let is_valid = record.timestamp() >= 0 && record.size_bound() <= max_bytes;
+            is_valid.then_some(cost + record.size_bound() + BOOKKEEPING_BYTES)
+        })?;
+        Some(Forwarded { target, records, offsets: batch.offsets(), count: batch.len(), cost })
+    }
+
     pub(super) async fn prepare(
         &mut self,
-        record: &mut SourceRecord,
+        record: &mut ConnectRecord,
+        at: Position<'_>,
         reporter: &Reporter,
     ) -> Result<Output, ConnectError> {
-        if has_only_offset(&record.record) {
+        if has_only_offset(record) {
             return Ok(Output::Nothing);
         }
         let errors = &self.conversion.errors;
         let letters = errors.dead_letters.as_ref().filter(|_| errors.policy.tolerate);
         // Transformations consume the record.
         let original = letters.map(|letters| (letters, Box::new(record.clone())));
-        let Some(record) = self.convert(&mut record.record).await? else {
+        let Some(record) = self.convert(record).await? else {
             let Some((letters, original)) = original else { return Ok(Output::Nothing) };
+            let original = Box::new(at.batch.attach(at.in_batch, *original));
             return Ok(Box::pin(letter_of(&original, letters, reporter)).await);
         };
         if self.last_topic.as_ref() != Some(&record.topic) {
-            if !self.known_topics.contains(&record.topic) {
-                Box::pin(self.add_topic(&record.topic, reporter)).await?;
-            }
+            Box::pin(self.use_topic(&record.topic, reporter)).await?;
             self.last_topic = Some(record.topic.clone());
         }
         Ok(Output::Record(record))
     }
 
-    async fn add_topic(&mut self, topic: &Str, reporter: &Reporter) -> Result<(), ConnectError> {
+    /// Creates and reports a topic on its first use.
+    pub(super) async fn use_topic(
+        &mut self,
+        topic: &Str,
+        reporter: &Reporter,
+    ) -> Result<(), ConnectError> {
+        if self.known_topics.contains(topic) {
+            return Ok(());
+        }
         self.topic_creation.ensure(topic).await?;
         reporter.topic_used_now(topic).await;
         self.known_topics.insert(topic.clone());
@@ -127,7 +158,7 @@ impl Pipeline {
             return Box::pin(self.reject(&record.topic, error.to_string())).await.map(|()| None);
         }
         let Some(record) = self.conversion.convert(record).await? else { return Ok(None) };
-        match check_size(&record, self.max_record_bytes) {
+        match check_size(&record, self.max_record_bytes.unwrap_or(usize::MAX)) {
             Ok(()) => Ok(Some(record)),
             Err(error) => {
                 Box::pin(self.reject(&record.topic, error.to_string())).await.map(|()| None)

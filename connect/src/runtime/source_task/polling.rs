@@ -8,8 +8,8 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::feedback::Feedback;
-use super::pipeline::{Pipeline, Prepared};
-use crate::api::{ConnectError, SourceRecord, SourceTask, SourceTaskContext};
+use super::pipeline::{Forwarded, Output, Pipeline, Position};
+use crate::api::{ConnectError, SourceBatch, SourceTask, SourceTaskContext};
 use crate::config::Config;
 use crate::kafka::OffsetStore;
 use crate::providers::Hidden;
@@ -19,13 +19,24 @@ use crate::runtime::stall::Step;
 use crate::runtime::supervision::Supervision;
 use crate::runtime::tolerance::ErrorHandler;
 
+/// Records between checks for cancellation and chances to yield.
+const RECORDS_PER_CHECK: usize = 32;
+
 /// Writes a task's records and commits their offsets.
 pub(in crate::runtime) trait Writer {
     /// Called when a poll returns.
     fn begin_batch(&mut self) {}
 
-    /// Writes the poll's record at `index`. May be cancelled when the loop ends.
-    async fn write(&mut self, index: usize, record: Prepared) -> Result<(), ConnectError>;
+    /// Writes a record. May be cancelled when the loop ends.
+    async fn write(&mut self, output: Output, at: Position<'_>) -> Result<(), ConnectError>;
+
+    /// Returns whether [`Writer::forward`] may be called.
+    fn can_forward(&self) -> bool {
+        true
+    }
+
+    /// Writes encoded records, after [`Writer::hand_over`]. May be cancelled when the loop ends.
+    async fn forward(&mut self, batch: Forwarded<'_>) -> Result<(), ConnectError>;
 
     /// Sends buffered records to the producer. May be cancelled when the loop ends.
     async fn hand_over(&mut self) -> Result<(), ConnectError>;
@@ -103,9 +114,9 @@ impl Polling {
             if writer.take_committed() {
                 self.task.committed().await?;
             }
-            match end.run_until_cancelled(self.task.poll()).await {
+            match end.run_until_cancelled(self.task.poll_batches()).await {
                 None => break,
-                Some(Ok(records)) => self.write(writer, records, end).await?,
+                Some(Ok(batches)) => self.write(writer, batches, end).await?,
                 Some(Err(error)) if error.is_retriable() => {
                     let error = Hidden::of_task().in_error(error);
                     tracing::warn!(task = %self.errors.id, %error, "a poll failed; trying again");
@@ -122,48 +133,19 @@ impl Polling {
     async fn write(
         &mut self,
         writer: &mut impl Writer,
-        mut records: Vec<SourceRecord>,
+        batches: Vec<SourceBatch>,
         end: &CancellationToken,
     ) -> Result<(), ConnectError> {
-        let (progress, count) = (&self.supervision.progress, records.len());
+        let progress = Arc::clone(&self.supervision.progress);
+        let count = batches.iter().map(SourceBatch::len).sum();
         if count > 0 {
             progress.working();
         }
         progress.begin(Step::Produce);
         writer.begin_batch();
-        let (pipeline, reporter) = (&mut self.pipeline, &self.reporter);
-        let writing = async {
-            for (index, record) in records.iter_mut().enumerate() {
-                // Stopping between records ensures that every sent record's offset is committed.
-                if end.is_cancelled() {
-                    return Ok(false);
-                }
-                let output = {
-                    let mut preparing = pin!(pipeline.prepare(record, reporter));
-                    match poll_immediate(&mut preparing).await {
-                        Some(Ok(output)) => output,
-                        // Earlier records are written without waiting for this one, even if it
-                        // fails.
-                        Some(Err(error)) => {
-                            return Box::pin(writer.hand_over()).await.and(Err(error));
-                        }
-                        None => {
-                            let preparing = async { Ok(preparing.await) };
-                            tokio::try_join!(Box::pin(writer.hand_over()), preparing)?.1?
-                        }
-                    }
-                };
-                writer.write(index, Prepared::new(output, record)).await?;
-                progress.advance();
-                // Yield, so that a large poll does not starve other tasks.
-                tokio::task::coop::consume_budget().await;
-            }
-            writer.hand_over().await?;
-            Ok::<_, ConnectError>(true)
-        };
         let has_written_all = tokio::select! {
             biased;
-            written = writing => written?,
+            written = self.write_batches(writer, batches, end) => written?,
             () = end.cancelled() => false,
         };
         if !has_written_all {
@@ -179,5 +161,56 @@ impl Polling {
         }
         self.reporter.note(self.task.note()).await;
         Ok(())
+    }
+
+    /// Returns `false` if `end` was cancelled first.
+    async fn write_batches(
+        &mut self,
+        writer: &mut impl Writer,
+        batches: Vec<SourceBatch>,
+        end: &CancellationToken,
+    ) -> Result<bool, ConnectError> {
+        let (pipeline, reporter, progress) =
+            (&mut self.pipeline, &self.reporter, &self.supervision.progress);
+        let mut in_poll = 0_usize;
+        for batch in batches.into_iter().filter(|batch| !batch.is_empty()) {
+            if writer.can_forward()
+                && let Some(forwarded) = pipeline.forwarded(&batch)
+            {
+                in_poll += forwarded.count;
+                writer.hand_over().await?;
+                pipeline.use_topic(&forwarded.target.topic, reporter).await?;
+                writer.forward(forwarded).await?;
+                progress.advance();
+                continue;
+            }
+            let (records, offsets) = batch.into_records();
+            for (in_batch, mut record) in records.into_iter().enumerate() {
+                if in_poll.is_multiple_of(RECORDS_PER_CHECK) {
+                    // Stopping between records ensures that every sent record's offset is committed.
+                    if end.is_cancelled() {
+                        return Ok(false);
+                    }
+                    // Yield, so that a large poll does not starve other tasks.
+                    tokio::task::coop::consume_budget().await;
+                }
+                let at = Position { batch: &offsets, in_batch, in_poll };
+                let mut preparing = pin!(pipeline.prepare(&mut record, at, reporter));
+                let output = match poll_immediate(&mut preparing).await {
+                    Some(Ok(output)) => output,
+                    // Earlier records are written without waiting for this one, even if it fails.
+                    Some(Err(error)) => return writer.hand_over().await.and(Err(error)),
+                    None => {
+                        let preparing = async { Ok(preparing.await) };
+                        tokio::try_join!(writer.hand_over(), preparing)?.1?
+                    }
+                };
+                writer.write(output, at).await?;
+                progress.advance();
+                in_poll += 1;
+            }
+        }
+        writer.hand_over().await?;
+        Ok(true)
     }
 }

@@ -7,11 +7,11 @@ use client::Producer;
 use tokio::sync::{Semaphore, mpsc, watch};
 
 use super::in_flight::{InFlight, cost_of};
-use super::pipeline::{Output, Prepared};
+use super::pipeline::{Forwarded, Output, Position};
 use super::polling::{Polling, Writer};
 use crate::api::ConnectError;
 use crate::runtime::acknowledgements::Acknowledgements;
-use crate::runtime::sent_run::{Origin, SentRun};
+use crate::runtime::sent_run::{Origins, SentRun};
 use crate::runtime::supervision::Supervision;
 use crate::runtime::tolerance::ErrorHandler;
 
@@ -26,7 +26,7 @@ pub(super) struct Submitter {
     errors: Arc<ErrorHandler>,
     supervision: Supervision,
     in_flight: InFlight,
-    origins: Vec<Origin>,
+    origins: Origins,
     /// Closed runs that the committer does not have yet.
     closed: VecDeque<SentRun>,
     /// From a poll's first dead letter on, the committer gets nothing until the letters are
@@ -50,7 +50,7 @@ impl Submitter {
             errors: Arc::clone(&task.errors),
             supervision: task.supervision.clone(),
             in_flight: InFlight::new(task.supervision.budget.share()),
-            origins: Vec::new(),
+            origins: Origins::default(),
             closed: VecDeque::new(),
             has_letters: false,
             places: Arc::new(Semaphore::new(MAX_UNACKNOWLEDGED)),
@@ -71,50 +71,38 @@ impl Submitter {
         (self.producer, self.in_flight)
     }
 
-    /// Returns the index in `origins` of the first record still to be sent.
-    fn first_unsent(&self) -> Option<usize> {
-        let to_send = self.origins.iter().enumerate().filter(|(_, origin)| origin.is_sent);
-        to_send.map(|(index, _)| index).nth(self.in_flight.taken())
-    }
-
     async fn send_gathered(&mut self) -> Result<(), ConnectError> {
         while let Some((records, taken)) = self.in_flight.unsent() {
             self.supervision.check_ownership().await;
             let Err(error) = self.producer.send_all(records, taken).await else { break };
-            let refused = self.first_unsent();
             let topic = self.in_flight.skip_one().map(|record| record.topic).unwrap_or_default();
             if let Err(error) = self.errors.not_produced(&topic, &error) {
                 self.close_run();
                 return Err(error);
             }
-            if let Some(origin) = refused.and_then(|index| self.origins.get_mut(index)) {
-                origin.is_sent = false;
-            }
+            self.origins.skip_after(self.in_flight.taken());
         }
         Ok(())
     }
 
     /// The run ends before the first record that the producer has not taken.
     fn close_run(&mut self) {
-        if self.origins.is_empty() {
+        if self.origins.records() == 0 {
             return;
         }
-        self.origins.truncate(self.first_unsent().unwrap_or(usize::MAX));
-        let next = Vec::with_capacity(self.origins.len());
-        let origins = std::mem::replace(&mut self.origins, next);
-        let (deliveries, records) = self.in_flight.close_run();
-        let topics = records.map(|record| record.topic).collect();
+        self.origins.truncate_after(self.in_flight.taken());
+        let (origins, deliveries) = (std::mem::take(&mut self.origins), self.in_flight.close_run());
         let to_acknowledge = self.acknowledgements.clone().map(|to| (Arc::clone(&deliveries), to));
         let failures = Box::pin(async move { deliveries.failures().await });
-        self.closed.push_back(SentRun { origins, topics, failures, places: None, to_acknowledge });
+        self.closed.push_back(SentRun { origins, failures, places: None, to_acknowledge });
     }
 
     /// Cancel safe.
     async fn submit_closed(&mut self) {
         while !self.has_letters
-            && let Some(records) = self.closed.front().map(|run| run.origins.len())
+            && let Some(records) = self.closed.front().map(|run| run.origins.records())
         {
-            let records = u32::try_from(records).unwrap_or(u32::MAX);
+            let records = u32::try_from(records.min(MAX_UNACKNOWLEDGED)).unwrap_or(u32::MAX);
             let places = Arc::clone(&self.places).acquire_many_owned(records).await.ok();
             let slot = self.submit.reserve().await;
             // If the committer has exited, the loop ends too.
@@ -127,9 +115,8 @@ impl Submitter {
 }
 
 impl Writer for Submitter {
-    async fn write(&mut self, _index: usize, record: Prepared) -> Result<(), ConnectError> {
-        let Prepared { output, partition, offset } = record;
-        let is_sent = matches!(output, Output::Record(_));
+    async fn write(&mut self, output: Output, at: Position<'_>) -> Result<(), ConnectError> {
+        let records = at.in_batch..at.in_batch + 1;
         match output {
             Output::Record(record) => {
                 let bytes = cost_of(&record);
@@ -137,6 +124,7 @@ impl Writer for Submitter {
                     Box::pin(self.hand_over()).await?;
                     Box::pin(self.in_flight.wait_for_space(bytes)).await;
                 }
+                self.origins.push(at.batch, records, Some(&record.topic));
                 self.in_flight.gather(record, bytes);
             }
             Output::Letter(letter) => {
@@ -145,13 +133,28 @@ impl Writer for Submitter {
                 if let Some(letters) = &self.errors.dead_letters {
                     Box::pin(letters.send_letter(*letter)).await?;
                 }
+                self.origins.push(at.batch, records, None);
             }
-            Output::Nothing => {}
+            Output::Nothing => self.origins.push(at.batch, records, None),
         }
-        self.origins.push(Origin { partition, offset, is_sent });
-        if self.origins.len() >= MAX_RUN_RECORDS {
+        if self.origins.records() >= MAX_RUN_RECORDS {
             Box::pin(self.hand_over()).await?;
         }
+        Ok(())
+    }
+
+    async fn forward(&mut self, batch: Forwarded<'_>) -> Result<(), ConnectError> {
+        let topic = &batch.target.topic;
+        let taken = self.in_flight.begin_forwarding(batch.cost).await;
+        self.origins.push(batch.offsets, 0..batch.count, Some(topic));
+        self.supervision.check_ownership().await;
+        let sent = self.producer.forward(batch.target, batch.records, taken).await;
+        self.close_run();
+        // The pipeline has checked the records, so an error here is never tolerable.
+        sent.map_err(|error| {
+            ConnectError::fatal(format!("cannot produce to the topic {topic}: {error}"))
+        })?;
+        self.submit_closed().await;
         Ok(())
     }
 

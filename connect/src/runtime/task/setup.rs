@@ -241,7 +241,7 @@ impl Setup<'_> {
                 conversion,
                 topics,
                 settings.tasks.reserved.clone(),
-                max_record_bytes,
+                Some(max_record_bytes),
             ),
             reporter: self.reporter,
             supervision: self.supervision,

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use connect_api::{ConnectError, ConnectRecord, OffsetMap, OffsetReader, Schema, SourceRecord};
+use connect_api::{
+    ConnectError, ConnectRecord, OffsetMap, OffsetReader, Schema, SourceBatch, SourceOffsets,
+};
 use futures_util::TryStreamExt;
 use protocol::Str;
 use tokio::sync::mpsc;
@@ -100,7 +102,7 @@ impl Feed {
         settings: &Settings,
         session: &mut dyn Session,
         bound: Option<Cell>,
-        out: &mpsc::Sender<Vec<SourceRecord>>,
+        out: &mpsc::Sender<SourceBatch>,
     ) -> Result<(), Failure> {
         let plan = self.origin.plan(settings, session, self.schema.as_ref()).await?;
         self.schema = Some(plan.schema.clone());
@@ -122,16 +124,19 @@ impl Progress {
         &mut self,
         settings: &Settings,
         batch: Batch,
-        out: &mpsc::Sender<Vec<SourceRecord>>,
+        out: &mpsc::Sender<SourceBatch>,
     ) -> Result<(), Failure> {
         let Some((_, last)) = batch.last() else { return Ok(()) };
         self.position = last.clone();
-        let records = batch.into_iter().map(|(value, position)| SourceRecord {
-            record: ConnectRecord { topic: self.topic.clone(), value, ..ConnectRecord::default() },
-            source_partition: Arc::clone(&self.partition),
-            source_offset: position.offset(&settings.database.zone),
+        let record =
+            |value| ConnectRecord { topic: self.topic.clone(), value, ..ConnectRecord::default() };
+        let (records, positions): (_, Vec<_>) =
+            batch.into_iter().map(|(value, position)| (record(value), position)).unzip();
+        let zone = settings.database.zone.clone();
+        let offsets = SourceOffsets::new(Arc::clone(&self.partition), move |index| {
+            positions[index].offset(&zone)
         });
-        out.send(records.collect())
+        out.send(SourceBatch::new(records, offsets))
             .await
             .map_err(|_| Failure::Passing("the task has stopped".to_owned()))
     }

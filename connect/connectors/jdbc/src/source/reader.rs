@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::time::Instant;
 
-use connect_api::{ConnectError, SourceRecord};
+use connect_api::{ConnectError, SourceBatch};
 use tokio::sync::{mpsc, watch};
 
 use super::feed::{Feed, Found};
@@ -20,7 +20,7 @@ pub(super) struct Reader {
     pub(super) feeds: Vec<(Feed, Schedule)>,
     /// Whether all that is known of has been sent to `out`.
     pub(super) is_at_end: watch::Sender<bool>,
-    pub(super) out: mpsc::Sender<Vec<SourceRecord>>,
+    pub(super) out: mpsc::Sender<SourceBatch>,
 }
 
 impl Reader {

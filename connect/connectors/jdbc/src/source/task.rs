@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use connect_api::config::{Config, ConfigProblem};
-use connect_api::{ConnectError, SourceRecord, SourceTask, SourceTaskContext};
+use connect_api::{ConnectError, SourceBatch, SourceRecord, SourceTask, SourceTaskContext};
 use futures_util::future::BoxFuture;
 use tokio::sync::{mpsc, watch};
 use tokio_util::task::AbortOnDropHandle;
@@ -29,7 +29,7 @@ pub(super) struct JdbcSourceTask(Option<Running>);
 
 #[derive(Debug)]
 struct Running {
-    batches: mpsc::Receiver<Vec<SourceRecord>>,
+    batches: mpsc::Receiver<SourceBatch>,
     note: watch::Receiver<Option<String>>,
     is_at_end: watch::Receiver<bool>,
     queries: Arc<Queries>,
@@ -77,6 +77,10 @@ impl SourceTask for JdbcSourceTask {
     }
 
     fn poll(&mut self) -> BoxFuture<'_, Result<Vec<SourceRecord>, ConnectError>> {
+        Box::pin(async { self.poll_batches().await.map(SourceBatch::flatten) })
+    }
+
+    fn poll_batches(&mut self) -> BoxFuture<'_, Result<Vec<SourceBatch>, ConnectError>> {
         Box::pin(async move {
             let running =
                 self.0.as_mut().ok_or_else(|| ConnectError::fatal("the task is not running"))?;
@@ -85,7 +89,7 @@ impl SourceTask for JdbcSourceTask {
                     running.is_waiting = running.queries.take_is_waiting();
                     Ok(Vec::new())
                 }
-                Ok(Some(batch)) => Ok(batch),
+                Ok(Some(batch)) => Ok(vec![batch]),
                 Ok(None) => {
                     let ended = (&mut running.reader).await;
                     self.0 = None;

@@ -61,13 +61,20 @@ impl SyncWriter {
         self.calls += 1;
     }
 
-    /// The target has a record of the partition with this index. `offsets` are those of the record
-    /// and of its copy; the second is negative when the broker has not named it.
-    pub(crate) fn add(&self, index: usize, offsets: (i64, i64), ids: TopicIds) {
-        if let Some((tracker, gaps)) = self.shared.lock().trackers.get_mut(index) {
-            gaps.add(offsets.1, self.calls);
-            if offsets.1 >= 0 {
-                tracker.add(offsets, ids, self.max_lag);
+    /// Adds copied records of the partition with this index. `offsets` are those of each record and
+    /// of its copy; the second is negative when the broker has not named it.
+    pub(crate) fn add(
+        &self,
+        index: usize,
+        offsets: impl Iterator<Item = (i64, i64)>,
+        ids: TopicIds,
+    ) {
+        let mut shared = self.shared.lock();
+        let Some((tracker, gaps)) = shared.trackers.get_mut(index) else { return };
+        for (source, target) in offsets {
+            gaps.add(target, self.calls);
+            if target >= 0 {
+                tracker.add((source, target), ids, self.max_lag);
             }
         }
     }

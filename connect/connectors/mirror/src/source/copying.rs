@@ -2,26 +2,30 @@
 //! offset syncs.
 
 use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
 
-use client::{Consumer, ConsumerRecord, TopicPartition};
-use connect_api::{ConnectError, SourceRecord};
+use client::{Consumer, EncodedPartition, TopicPartition};
+use connect_api::{ConnectError, SourceBatch};
 use protocol::Uuid;
+use protocol::records::EncodedRecord;
 
 use super::connection::Opened;
 use super::group::Committer;
 use super::partition::Partition;
-use super::position::Loss;
 use super::settings::Settings;
 use crate::offsets::{SyncWriter, TopicIds, is_other_topic};
 
 /// Consumer buffer limit per task.
 const BUFFER_BYTES: usize = 16 << 20;
 
-/// A record that was polled. The worker limits how many wait for their acknowledgements.
+/// Polled records of one partition. The worker limits how many are unacknowledged.
 struct Polled {
     partition: usize,
     topic_id: Uuid,
-    offset: i64,
+    offsets: Arc<[i64]>,
+    /// Number of acknowledged records.
+    acknowledged: usize,
+    /// Timestamp of the last record.
     timestamp_ms: i64,
 }
 
@@ -81,67 +85,67 @@ impl Copying {
     pub(super) fn take(
         &mut self,
         consumer: &Consumer,
-        records: Vec<ConsumerRecord>,
-    ) -> Result<Option<Vec<SourceRecord>>, ConnectError> {
-        let mut runs = Vec::new();
-        for run in records.chunk_by(|a, b| a.partition == b.partition && a.topic == b.topic) {
-            let id = run[0].topic_partition();
-            let Some(&index) = self.indexes.get(&id) else { return Ok(None) };
-            let topic_id = consumer.topic_id(&id).unwrap_or_default();
+        polled: Vec<EncodedPartition>,
+    ) -> Result<Option<Vec<SourceBatch>>, ConnectError> {
+        let mut indexes = Vec::with_capacity(polled.len());
+        for EncodedPartition { partition: id, .. } in &polled {
+            let Some(&index) = self.indexes.get(id) else { return Ok(None) };
+            let topic_id = consumer.topic_id(id).unwrap_or_default();
             if is_other_topic(topic_id, self.partitions[index].position.topic_id) {
                 return Ok(None);
             }
-            runs.push((index, run.len(), consumer.leader_epoch(&id)));
+            indexes.push(index);
         }
-        let (mut copies, mut records) = (Vec::with_capacity(records.len()), records.into_iter());
-        for (index, count, epoch) in runs {
+        let mut copies = Vec::with_capacity(polled.len());
+        for (index, EncodedPartition { mut batches, .. }) in indexes.into_iter().zip(polled) {
             let partition = &mut self.partitions[index];
-            partition.position.epoch = epoch;
-            let (template, topic_id) = (partition.offset_template(), partition.position.topic_id);
-            for record in records.by_ref().take(count) {
-                let ConsumerRecord { offset, timestamp_ms, .. } = record;
-                // The consumer rewinds automatically if a new leader truncated the log.
-                if let Some(from) =
-                    partition.position.next.replace(offset + 1).filter(|it| *it > offset)
-                {
-                    partition.report(Loss::Truncated { from, to: offset }, &self.settings)?;
-                }
-                if !partition.is_from_copy(&record) {
-                    partition.unacknowledged += 1;
-                    self.polled.push_back(Polled {
-                        partition: index,
-                        topic_id,
-                        offset,
-                        timestamp_ms,
-                    });
-                    copies.push(partition.copy(
-                        record,
-                        template.clone(),
-                        &self.source_id,
-                        &self.settings,
-                    ));
-                }
+            partition.position.epoch = consumer.leader_epoch(&partition.id);
+            let mut offsets = Vec::new();
+            for records in &mut batches {
+                partition.advance(records, &self.settings)?;
+                offsets.extend(records.iter().map(EncodedRecord::offset));
             }
+            let Some(last) = batches.iter().rev().find_map(|it| it.iter().last()) else { continue };
+            let offsets = Arc::<[i64]>::from(offsets);
+            partition.unacknowledged += offsets.len() as i64;
+            self.polled.push_back(Polled {
+                partition: index,
+                topic_id: partition.position.topic_id,
+                offsets: Arc::clone(&offsets),
+                acknowledged: 0,
+                timestamp_ms: last.timestamp(),
+            });
+            copies.push(partition.copy(batches, offsets, &self.source_id, &self.settings));
         }
         Ok(Some(copies))
     }
 
-    pub(super) fn acknowledged(&mut self, offsets: &[Option<i64>]) {
+    pub(super) fn acknowledged(&mut self, mut copies: &[Option<i64>]) {
         let now_ms = crate::now_ms();
         self.syncs.iter_mut().for_each(SyncWriter::begin_call);
-        for copy_offset in offsets {
-            let Some(polled) = self.polled.pop_front() else { return };
+        while !copies.is_empty()
+            && let Some(polled) = self.polled.front_mut()
+        {
+            let originals = &polled.offsets[polled.acknowledged..];
+            let count = originals.len().min(copies.len());
             let partition = &mut self.partitions[polled.partition];
-            partition.unacknowledged -= 1;
-            partition.latency_ms = Some(now_ms.saturating_sub(polled.timestamp_ms).max(0));
+            partition.unacknowledged -= count as i64;
             if let Some(committer) = &self.committer
                 && polled.topic_id == partition.position.topic_id
             {
-                committer.advance(&partition.id, polled.offset + 1);
+                committer.advance(&partition.id, originals[count - 1] + 1);
             }
-            if let (Some(syncs), Some(copy_offset)) = (&self.syncs, *copy_offset) {
+            if let Some(syncs) = &self.syncs {
                 let ids = TopicIds { source: polled.topic_id, target: partition.copy_id };
-                syncs.add(polled.partition, (polled.offset, copy_offset), ids);
+                let pairs =
+                    originals.iter().zip(copies).filter_map(|(from, to)| Some((*from, (*to)?)));
+                syncs.add(polled.partition, pairs, ids);
+            }
+            copies = &copies[count..];
+            polled.acknowledged += count;
+            if polled.acknowledged == polled.offsets.len() {
+                partition.latency_ms = Some(now_ms.saturating_sub(polled.timestamp_ms).max(0));
+                self.polled.pop_front();
             }
         }
     }

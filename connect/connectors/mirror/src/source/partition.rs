@@ -4,13 +4,14 @@ mod status;
 
 use std::sync::Arc;
 
-use client::{ConsumerRecord, TopicPartition};
-use connect_api::{ConnectError, ConnectRecord, Header, OffsetMap, OffsetReader, SourceRecord};
+use client::TopicPartition;
+use connect_api::{ConnectError, Header, OffsetMap, OffsetReader, SourceBatch, SourceOffsets};
+use protocol::records::{EncodedRecord, EncodedRecords};
 use protocol::{Str, Uuid};
 
-use super::position::{EPOCH, Loss, OFFSET, Position, TOPIC_ID, source_partition};
+use super::position::{Loss, Position, source_partition};
 use super::settings::Settings;
-use crate::formats::{bytes_value, offset_map};
+use crate::formats::bytes_value;
 use crate::offsets::Copied;
 
 /// Its value is `<cluster id>,<topic>,<milliseconds>`, of where the record was copied from.
@@ -77,53 +78,58 @@ impl Partition {
         Ok(())
     }
 
-    /// The source offset of the next records, but for their own offsets.
-    pub(super) fn offset_template(&self) -> OffsetMap {
-        let Position { topic_id, epoch, .. } = self.position;
-        let mut offset = offset_map([(OFFSET, 0.into())]);
-        offset.extend(
-            (!topic_id.is_zero()).then(|| (TOPIC_ID.to_owned(), topic_id.to_string().into())),
-        );
-        offset.extend(epoch.map(|epoch| (EPOCH.to_owned(), epoch.into())));
-        offset
+    /// Advances the position past `records`, and removes those that came from the copy.
+    pub(super) fn advance(
+        &mut self,
+        records: &mut EncodedRecords,
+        settings: &Settings,
+    ) -> Result<(), ConnectError> {
+        // The consumer rewinds automatically if a new leader truncated the log.
+        let first = records.iter().next().map(EncodedRecord::offset);
+        if let Some((from, to)) = self.position.next.zip(first).filter(|(from, to)| from > to) {
+            self.report(Loss::Truncated { from, to }, settings)?;
+        }
+        records.retain(|record| {
+            self.position.next = Some(record.offset() + 1);
+            !self.is_from_copy(record)
+        });
+        Ok(())
     }
 
-    pub(super) fn is_from_copy(&self, record: &ConsumerRecord) -> bool {
-        let provenance = record.headers.iter().filter(|(name, _)| *name == PROVENANCE_HEADER);
-        provenance
-            .filter_map(|(_, it)| it.as_ref())
-            .any(|it| it.starts_with(self.from_copy.as_bytes()))
+    fn is_from_copy(&self, record: EncodedRecord<'_>) -> bool {
+        record.headers().any(|(name, value)| {
+            name == PROVENANCE_HEADER.as_bytes()
+                && value.is_some_and(|it| it.starts_with(self.from_copy.as_bytes()))
+        })
     }
 
-    /// `source_id` is the id of the source cluster.
+    /// `offsets` are those of the records, and `source_id` is the id of the source cluster.
     pub(super) fn copy(
         &self,
-        record: ConsumerRecord,
-        mut offset: OffsetMap,
+        records: Vec<EncodedRecords>,
+        offsets: Arc<[i64]>,
         source_id: &str,
         settings: &Settings,
-    ) -> SourceRecord {
-        let ConsumerRecord { topic, partition, timestamp_ms, key, value, mut headers, .. } = record;
-        if settings.adds_provenance {
-            let provenance = format!("{source_id},{topic},{}", crate::now_ms());
-            headers.push((PROVENANCE_HEADER.into(), Some(provenance.into())));
+    ) -> SourceBatch {
+        let position = self.position;
+        let offsets = SourceOffsets::new(Arc::clone(&self.origin), move |index| {
+            position.source_offset(offsets[index])
+        });
+        let target = TopicPartition::new(self.copy.clone(), self.id.partition);
+        let batch = SourceBatch::encoded(target, records, offsets);
+        if settings.keeps_partitions && !settings.adds_provenance {
+            return batch;
         }
-        // It is the first entry of the template.
-        if let Some(last) = offset.values_mut().next() {
-            *last = record.offset.into();
+        let provenance = settings.adds_provenance.then(|| {
+            let value = format!("{source_id},{},{}", self.id.topic, crate::now_ms());
+            Header { key: PROVENANCE_HEADER.into(), value: bytes_value(Some(value.into())) }
+        });
+        let (mut records, offsets) = batch.into_records();
+        for record in &mut records {
+            record.kafka_partition = settings.keeps_partitions.then_some(self.id.partition);
+            record.headers.extend(provenance.clone());
         }
-        let record = ConnectRecord {
-            topic: self.copy.clone(),
-            kafka_partition: settings.keeps_partitions.then_some(partition),
-            key: bytes_value(key),
-            value: bytes_value(value),
-            timestamp_ms: Some(timestamp_ms).filter(|it| *it >= 0),
-            headers: headers
-                .into_iter()
-                .map(|(key, it)| Header { key, value: bytes_value(it) })
-                .collect(),
-        };
-        SourceRecord { record, source_partition: Arc::clone(&self.origin), source_offset: offset }
+        SourceBatch::new(records, offsets)
     }
 
     /// Before it has copied a record.

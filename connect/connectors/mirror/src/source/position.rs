@@ -10,9 +10,9 @@ use crate::formats::offset_map;
 use crate::offsets::is_other_topic;
 
 /// The offset of the last record that was copied. Kafka's source offset has only this key.
-pub(super) const OFFSET: &str = "offset";
-pub(super) const TOPIC_ID: &str = "topic_id";
-pub(super) const EPOCH: &str = "leader_epoch";
+const OFFSET: &str = "offset";
+const TOPIC_ID: &str = "topic_id";
+const EPOCH: &str = "leader_epoch";
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Position {
@@ -63,6 +63,17 @@ impl Position {
         let topic_id = offset.get(TOPIC_ID).and_then(|id| id.as_str()?.parse().ok());
         let epoch = offset.get(EPOCH).and_then(|epoch| i32::try_from(number(epoch)?).ok());
         Some(Position { next: Some(next), topic_id: topic_id.unwrap_or_default(), epoch })
+    }
+
+    /// Returns the source offset of a record with this position's topic id and leader epoch.
+    pub(super) fn source_offset(self, record_offset: i64) -> OffsetMap {
+        let Position { topic_id, epoch, .. } = self;
+        let mut offset = offset_map([(OFFSET, record_offset.into())]);
+        offset.extend(
+            (!topic_id.is_zero()).then(|| (TOPIC_ID.to_owned(), topic_id.to_string().into())),
+        );
+        offset.extend(epoch.map(|epoch| (EPOCH.to_owned(), epoch.into())));
+        offset
     }
 
     /// Returns the resume offset. It skips records only on a first start at the end.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use client::{Client, ConsumeError, Consumer, TopicPartition};
 use connect_api::config::Config;
-use connect_api::{ConnectError, Gauge, SourceRecord, SourceTaskContext};
+use connect_api::{ConnectError, Gauge, SourceBatch, SourceTaskContext};
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -104,7 +104,7 @@ impl Running {
         (self.state, self.failure) = (opening(&self.source, &self.copying, refused, wait), failure);
     }
 
-    pub(super) async fn poll(&mut self) -> Result<Vec<SourceRecord>, ConnectError> {
+    pub(super) async fn poll(&mut self) -> Result<Vec<SourceBatch>, ConnectError> {
         match &mut self.state {
             State::Opening(opening) => match tokio::time::timeout(POLL_WAIT, opening).await {
                 Ok(Ok(Ok(opened))) => {
@@ -116,7 +116,7 @@ impl Running {
                 Err(_) => {}
             },
             State::Reading(_, watch) if watch.seen().has_changed => self.reopen(None, None),
-            State::Reading(consumer, _) => match consumer.poll(POLL_WAIT).await {
+            State::Reading(consumer, _) => match consumer.poll_encoded(POLL_WAIT).await {
                 Ok(records) => match self.copying.take(consumer, records)? {
                     Some(copies) => return Ok(copies),
                     None => self.reopen(None, None),

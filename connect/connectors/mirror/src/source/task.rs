@@ -1,7 +1,7 @@
 //! The task, as the worker sees it.
 
 use connect_api::config::Config;
-use connect_api::{ConnectError, Gauge, SourceRecord, SourceTask, SourceTaskContext};
+use connect_api::{ConnectError, Gauge, SourceBatch, SourceRecord, SourceTask, SourceTaskContext};
 use futures_util::future::BoxFuture;
 
 use super::Dialect;
@@ -31,6 +31,10 @@ impl SourceTask for CopyTask {
     }
 
     fn poll(&mut self) -> BoxFuture<'_, Result<Vec<SourceRecord>, ConnectError>> {
+        Box::pin(async { self.poll_batches().await.map(SourceBatch::flatten) })
+    }
+
+    fn poll_batches(&mut self) -> BoxFuture<'_, Result<Vec<SourceBatch>, ConnectError>> {
         Box::pin(async {
             let running = self.running.as_mut();
             running.ok_or_else(|| ConnectError::fatal("the task has not started"))?.poll().await

@@ -5,6 +5,7 @@ mod mirror {
     mod conformance;
     mod copying;
     mod delivery;
+    mod forwarding;
     mod gauges;
     mod groups;
     mod large;
