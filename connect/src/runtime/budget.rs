@@ -46,6 +46,7 @@ pub(super) struct Share {
 }
 
 impl Share {
+    #[cfg(test)]
     pub(super) fn held(&self) -> usize {
         self.held
     }

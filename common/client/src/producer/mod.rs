@@ -23,6 +23,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::FutureExt;
 use parking_lot::Mutex;
 use protocol::Str;
 use tokio::sync::{Notify, Semaphore, SemaphorePermit};
@@ -115,14 +116,14 @@ impl Shared {
         if bytes > limit { Err(ProduceError::RecordTooLarge { bytes, limit }) } else { Ok(bytes) }
     }
 
-    /// Limits `work` to `max_block_ms`.
-    async fn blocking<T>(
+    /// Limits `work` to `max_block_ms`. An `async fn` would store `work` twice.
+    fn blocking<T>(
         &self,
         work: impl Future<Output = Result<T, ProduceError>>,
-    ) -> Result<T, ProduceError> {
+    ) -> impl Future<Output = Result<T, ProduceError>> {
         let waited_ms = self.config.max_block_ms;
-        let result = tokio::time::timeout(Duration::from_millis(waited_ms.into()), work).await;
-        result.unwrap_or(Err(ProduceError::Blocked { waited_ms }))
+        tokio::time::timeout(Duration::from_millis(waited_ms.into()), work)
+            .map(move |result| result.unwrap_or(Err(ProduceError::Blocked { waited_ms })))
     }
 
     fn try_reserve(&self, bytes: usize) -> Option<Reserved<'_>> {
@@ -147,7 +148,13 @@ impl Shared {
         partition: Option<i32>,
     ) -> Result<Arc<TopicMetadata>, ProduceError> {
         let limit = Duration::from_millis(self.config.max_block_ms.into());
-        let topic = self.client.topic_within(name, limit).await.map_err(ProduceError::Metadata)?;
+        let topic = match self.client.known_topic(name) {
+            Some(topic) => topic,
+            // Requests are boxed to keep the future of every send small.
+            None => Box::pin(self.client.topic_within(name, limit))
+                .await
+                .map_err(ProduceError::Metadata)?,
+        };
         if partition.is_none_or(|it| i64::from(it) < topic.partitions.len() as i64) {
             return Ok(topic);
         }
@@ -251,7 +258,7 @@ impl Producer {
         };
         let target = TopicPartition { topic: topic.name.clone(), partition };
         if let Some(context) = &shared.transaction {
-            context.add(shared, &target).await?;
+            Box::pin(context.add(shared, &target)).await?;
         }
         let (appended, done) = {
             let mut accumulator = shared.accumulator.lock();

@@ -145,7 +145,7 @@ impl Polling {
         writer.begin_batch();
         let has_written_all = tokio::select! {
             biased;
-            written = self.write_batches(writer, batches, end) => written?,
+            written = Box::pin(self.write_batches(writer, batches, end)) => written?,
             () = end.cancelled() => false,
         };
         if !has_written_all {
@@ -163,7 +163,8 @@ impl Polling {
         Ok(())
     }
 
-    /// Returns `false` if `end` was cancelled first.
+    /// Returns `false` if `end` was cancelled first. Large futures are boxed, because unoptimised
+    /// builds copy them on the stack of every caller.
     async fn write_batches(
         &mut self,
         writer: &mut impl Writer,
@@ -178,9 +179,9 @@ impl Polling {
                 && let Some(forwarded) = pipeline.forwarded(&batch)
             {
                 in_poll += forwarded.count;
-                writer.hand_over().await?;
-                pipeline.use_topic(&forwarded.target.topic, reporter).await?;
-                writer.forward(forwarded).await?;
+                Box::pin(writer.hand_over()).await?;
+                Box::pin(pipeline.use_topic(&forwarded.target.topic, reporter)).await?;
+                Box::pin(writer.forward(forwarded)).await?;
                 progress.advance();
                 continue;
             }
@@ -199,10 +200,10 @@ impl Polling {
                 let output = match poll_immediate(&mut preparing).await {
                     Some(Ok(output)) => output,
                     // Earlier records are written without waiting for this one, even if it fails.
-                    Some(Err(error)) => return writer.hand_over().await.and(Err(error)),
+                    Some(Err(error)) => return Box::pin(writer.hand_over()).await.and(Err(error)),
                     None => {
                         let preparing = async { Ok(preparing.await) };
-                        tokio::try_join!(writer.hand_over(), preparing)?.1?
+                        tokio::try_join!(Box::pin(writer.hand_over()), preparing)?.1?
                     }
                 };
                 writer.write(output, at).await?;
@@ -210,7 +211,7 @@ impl Polling {
                 in_poll += 1;
             }
         }
-        writer.hand_over().await?;
+        Box::pin(writer.hand_over()).await?;
         Ok(true)
     }
 }
