@@ -1,4 +1,4 @@
-//! Writes responses: runs of bytes by `writev`, file ranges by `sendfile`; with TLS by
+//! Writes responses: runs of bytes by `sendmsg`, file ranges by `sendfile`; with TLS by
 //! [`super::encrypted`].
 
 use std::collections::VecDeque;
@@ -8,13 +8,14 @@ use std::task::{Context, Poll, ready};
 
 use bytes::Buf;
 use protocol::{FileSlice, Segment};
+use rustix::net::{SendAncillaryBuffer, SendFlags, sendmsg};
 use tokio::io::{AsyncWrite, Interest};
 use tokio::net::TcpStream;
 use transport::Stream;
 
 use super::encrypted;
 
-/// Maximum slices per `writev`. Linux allows 1,024, but responses rarely have many.
+/// Maximum slices per `sendmsg`. Linux allows 1,024, but responses rarely have many.
 pub(super) const MAX_SLICES: usize = 64;
 
 /// Maximum bytes per `sendfile`, so a single reader cannot block a worker for long.
@@ -103,7 +104,12 @@ impl Output {
             slices[count] = IoSlice::new(bytes);
             count += 1;
         }
-        socket.try_write_vectored(&slices[..count])
+        // Let a partition's header share a packet with the records that follow it.
+        let mut flags = SendFlags::NOSIGNAL;
+        flags.set(SendFlags::MORE, count < self.segments.len());
+        socket.try_io(Interest::WRITABLE, || {
+            Ok(sendmsg(socket, &slices[..count], &mut SendAncillaryBuffer::default(), flags)?)
+        })
     }
 
     fn advance(&mut self, mut written: usize) {

@@ -13,8 +13,8 @@ use crate::{Disk, DiskError, DiskFile, OpenMode};
 const PENDING_ENTRIES: usize = 512;
 /// Maximum entry size.
 const MAX_ENTRY_BYTES: usize = 40;
-/// Entries per read during a scan.
-const READ_ENTRIES: usize = 64;
+/// Entries per read during a scan, and at the end of a search.
+const READ_ENTRIES: usize = 256;
 
 /// An entry of an index file, big-endian.
 pub(super) trait Entry: Copy + std::fmt::Debug {
@@ -294,7 +294,7 @@ impl<E: Entry> SparseIndex<E> {
     ) -> Result<Option<(Option<E>, u64)>, DiskError> {
         let (mut low, mut high) = (0, self.written);
         let mut found = None;
-        while low < high {
+        while high - low > READ_ENTRIES as u64 {
             let middle = low + (high - low) / 2;
             let entry: E = if cached {
                 match read_entry_cached(file, middle)? {
@@ -311,7 +311,9 @@ impl<E: Entry> SparseIndex<E> {
                 high = middle;
             }
         }
-        Ok(Some((found, low)))
+        let Some(entries) = self.read_entries(file, low, cached)? else { return Ok(None) };
+        let matching = &entries[..entries.partition_point(within)];
+        Ok(Some((matching.last().copied().or(found), low + matching.len() as u64)))
     }
 
     /// Truncates at the first entry that fails `keep`. Needs no free disk space.
@@ -353,4 +355,26 @@ fn read_entry_cached<E: Entry>(file: &dyn DiskFile, index: u64) -> Result<Option
     let mut buf = [0; MAX_ENTRY_BYTES];
     let read = file.read_cached_at(&mut buf[..E::BYTES], index * E::BYTES as u64)?;
     Ok(read.map(|_| E::get(&buf)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::OsDisk;
+
+    #[test]
+    fn finds_the_neighbours_of_every_key() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut index = SparseIndex::empty(Arc::new(OsDisk), dir.path().join("index"));
+        let entry = |n| OffsetEntry { relative_offset: 2 * n, position: n };
+        let count = 3 * PENDING_ENTRIES as u32 + 7;
+        (1..=count).for_each(|n| index.push(entry(n)).unwrap());
+        for key in 0..=2 * count + 1 {
+            let n = key / 2;
+            let floor = index.floor(i64::from(key), false).unwrap();
+            assert_eq!(floor, Some((n > 0).then(|| entry(n))));
+            let next = index.first_after(|entry| entry.relative_offset <= key, false).unwrap();
+            assert_eq!(next, Some((n < count).then(|| entry(n + 1))));
+        }
+    }
 }

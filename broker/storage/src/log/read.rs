@@ -12,8 +12,8 @@ use crate::DiskError;
 
 /// Minimum size for `sendfile`. Shorter reads are copied and written with the rest of the response.
 pub const SENDFILE_FROM_BYTES: usize = 32 * 1024;
-/// Header walk after an index lookup: a few batches.
-const LOOKUP_CHUNK_BYTES: usize = 16 * 1024;
+/// Header walk after an index lookup: a little more than the default index interval.
+const LOOKUP_CHUNK_BYTES: usize = 5 * 1024;
 /// Spacing of the probes that test whether a range is in the page cache.
 const PROBE_EVERY_BYTES: u64 = 128 * 1024;
 /// Bytes per read when warming the page cache.
@@ -145,11 +145,10 @@ impl ColdRead {
         }
         let has_more = len < available || self.upper.segment_base > segment.base_offset();
         let range = start..start + len as u64;
-        if cached {
-            if !in_memory(segment, range)? {
+        if !in_memory(segment, range.clone())? {
+            if cached {
                 return Ok(Found::MustBlock);
             }
-        } else {
             warm(segment, range)?;
         }
         let piece = match segment.file().raw() {
