@@ -6,7 +6,9 @@ use crate::cel::{Scope, epoch_millis};
 use crate::format::csv::Csv;
 use crate::operators::{GlobalRows, millis};
 use crate::processor::ProcessError;
-use crate::topology::{GlobalTable, NodeId, StoreDefinition, StoreKind, TimestampExtractor};
+use crate::topology::{
+    GlobalTable, NodeId, StoreDefinition, StoreKind, TimestampExtractor, ValueUse,
+};
 use crate::{Format, Serde, Type, Value};
 use app_spec::{Table, ValueType};
 use std::sync::Arc;
@@ -127,7 +129,8 @@ impl Input<'_> {
         }
         let (key, value) = self.formats.clone();
         let node = compiler.graph.read_stream(node_name, self.topic, key, value);
-        if let Some(extractor) = extractor {
+        if let Some((extractor, value_use)) = extractor {
+            compiler.graph.set_value_use(node_name, value_use);
             compiler.graph.set_timestamp_extractor(node, extractor);
         }
         Some(node)
@@ -155,7 +158,11 @@ impl Input<'_> {
         fits
     }
 
-    fn extractor(&self, compiler: &mut Compiler<'_>, source: &str) -> Option<TimestampExtractor> {
+    fn extractor(
+        &self,
+        compiler: &mut Compiler<'_>,
+        source: &str,
+    ) -> Option<(TimestampExtractor, ValueUse)> {
         let (path, (key, value)) = (format!("{}.timestamp", self.path), self.types());
         let expression = compiler.expression(source, path.clone(), &Scope::record(key, value))?;
         let ty = expression.type_of();
@@ -163,12 +170,14 @@ impl Input<'_> {
             compiler.report(path, format!("`{source}` is {ty}: {TIME_FORMS}"));
             return None;
         }
+        let value_use = ValueUse::forwarding(expression.input_fields().clone());
         let (time, is_csv) = (expressions::value(expression), self.is_csv);
-        Some(Arc::new(move |record, origin| match &record.value {
+        let extractor: TimestampExtractor = Arc::new(move |record, origin| match &record.value {
             // A header or an empty row has no time, and must not advance stream time.
             Value::String(_) if is_csv => Ok(0),
             _ => milliseconds(&time(record, origin)?),
-        }))
+        });
+        Some((extractor, value_use))
     }
 }
 

@@ -31,6 +31,7 @@ mod sink;
 mod step;
 mod tests_check;
 mod tests_run;
+mod value_use;
 
 #[allow(deprecated)]
 pub use crate::compat::{

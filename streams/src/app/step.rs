@@ -1,11 +1,12 @@
 //! The operator interface and its compiler helpers.
 
 use super::compiler::Compiler;
-use super::{Flow, Shape, expressions};
+use super::{Flow, Shape, expressions, value_use};
 use crate::cel::{Expression, Scope, convert};
 use crate::operators::{GlobalRows, Groups};
 use crate::processor::{Predicate, ValueFn};
 use crate::topology::{GraphBuilder, NodeId, Supplier};
+use crate::value::Fields;
 use crate::{Format, Serde, Type};
 use app_spec::Step;
 use app_spec::operations::Visitor;
@@ -46,8 +47,11 @@ pub(super) fn compile(
     let named = compiler.take_name(&step.name, path);
     let operation = step.operation.name();
     let path = format!("{path}.{operation}");
-    let context = StepCompiler { compiler, name: &step.name, operation, path };
-    step.operation.accept(Call(context, flow)).filter(|_| named)
+    let mut reads = Fields::none();
+    let context = StepCompiler { compiler, name: &step.name, operation, path, reads: &mut reads };
+    let compiled = step.operation.accept(Call(context, flow)).filter(|_| named)?;
+    value_use::declare(compiler, step, reads);
+    Some(compiled)
 }
 
 impl<T: Operator> Visitor<T, Option<(Flow, Ending)>> for Call<'_, '_> {
@@ -65,6 +69,8 @@ pub(crate) struct StepCompiler<'a, 's> {
     name: &'a str,
     operation: &'static str,
     path: String,
+    /// The fields of the input value that the step's expressions read.
+    reads: &'a mut Fields,
 }
 
 impl<'a> StepCompiler<'a, '_> {
@@ -170,7 +176,9 @@ impl<'a> StepCompiler<'a, '_> {
         field: &str,
         scope: &Scope,
     ) -> Option<Expression> {
-        self.compiler.expression(source, self.path(field), scope)
+        let expression = self.compiler.expression(source, self.path(field), scope)?;
+        self.reads.add(expression.input_fields());
+        Some(expression)
     }
 
     pub(crate) fn condition(

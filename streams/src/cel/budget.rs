@@ -18,6 +18,7 @@ pub(crate) struct Budget {
 
 impl Budget {
     /// Counts one loop iteration.
+    #[inline]
     pub(super) fn step(&self) -> Result<()> {
         let steps = self.steps.get() + 1;
         if steps > MAX_STEPS {
@@ -27,10 +28,12 @@ impl Budget {
         Ok(())
     }
 
+    #[inline]
     pub(super) fn used(&self) -> usize {
         self.bytes.get()
     }
 
+    #[inline]
     pub(super) fn take(&self, bytes: usize) -> Result<()> {
         let used = self.bytes.get().saturating_add(bytes);
         if used > MAX_EVALUATION_BYTES {
@@ -42,12 +45,14 @@ impl Budget {
     }
 
     /// Releases memory charged since [`Budget::used`] returned `before`.
+    #[inline]
     pub(super) fn give_back(&self, before: usize) {
         self.bytes.set(before);
     }
 
     /// Charges for `value`, computed from values allocated since `before`. A new string retains
     /// none of them.
+    #[inline]
     pub(super) fn made(&self, before: usize, value: &Value) -> Result<()> {
         if matches!(value, Value::String(_) | Value::Bytes(_)) {
             self.give_back(before);
@@ -57,6 +62,7 @@ impl Budget {
 }
 
 /// Returns whether a computed value may own heap memory.
+#[inline]
 pub(super) fn holds_memory(value: &Value) -> bool {
     matches!(value, Value::String(_) | Value::Bytes(_) | Value::List(_) | Value::Map(_))
 }
@@ -66,6 +72,7 @@ pub(super) fn list_bytes(length: usize) -> usize {
 }
 
 /// Returns a value's shallow size, excluding its possibly shared elements.
+#[inline]
 pub(super) fn own_bytes(value: &Value) -> usize {
     match value {
         Value::Null | Value::Bool(_) | Value::Int(_) | Value::Double(_) => 0,

@@ -3,6 +3,7 @@
 
 use super::budget::list_bytes;
 use super::op::{EvalError, Result};
+use super::pattern::Pattern;
 use super::times::Time;
 use super::types::Type;
 use super::{MAX_EVALUATION_BYTES, MAX_TEXT_BYTES};
@@ -12,21 +13,23 @@ use crate::{Value, json};
 use bigdecimal::RoundingMode;
 use bytes::Bytes;
 use protocol::{Str, TextKind};
-use regex::Regex;
 use std::borrow::Cow;
 use std::fmt::Write;
 use std::sync::Arc;
 
-pub(super) type Args<'a, 'b> = &'a [Cow<'b, Value>];
+pub(super) type Args<'a, 'b> = &'a [&'b Value];
 
+#[cold]
 pub(super) fn wrong(function: &str, value: &Value) -> EvalError {
     EvalError::new(format!("{function} does not take {}", Type::of(value)))
 }
 
+#[inline]
 pub(super) fn arg<'a>(args: Args<'a, '_>, i: usize) -> Result<&'a Value> {
-    args.get(i).map(|a| &**a).ok_or_else(|| EvalError::new("an argument is missing"))
+    args.get(i).copied().ok_or_else(|| EvalError::new("an argument is missing"))
 }
 
+#[inline]
 pub(super) fn text<'a>(args: Args<'a, '_>, i: usize) -> Result<&'a Str> {
     let value = arg(args, i)?;
     value.as_text().ok_or_else(|| wrong("this function wants a string and", value))
@@ -40,6 +43,7 @@ pub(super) fn octets<'a>(args: Args<'a, '_>, i: usize) -> Result<&'a Bytes> {
     }
 }
 
+#[inline]
 pub(super) fn list<'a>(args: Args<'a, '_>, i: usize) -> Result<&'a [Value]> {
     match arg(args, i)? {
         Value::List(elements) => Ok(elements),
@@ -47,6 +51,7 @@ pub(super) fn list<'a>(args: Args<'a, '_>, i: usize) -> Result<&'a [Value]> {
     }
 }
 
+#[inline]
 pub(super) fn int(args: Args<'_, '_>, i: usize) -> Result<i64> {
     match arg(args, i)? {
         Value::Int(value) => Ok(*value),
@@ -54,7 +59,7 @@ pub(super) fn int(args: Args<'_, '_>, i: usize) -> Result<i64> {
     }
 }
 
-pub(super) fn pattern(pattern: Option<&Regex>) -> Result<&Regex> {
+pub(super) fn pattern(pattern: Option<&Pattern>) -> Result<&Pattern> {
     pattern.ok_or_else(|| EvalError::new("the pattern is missing"))
 }
 
@@ -66,7 +71,7 @@ pub(super) fn bounded(length: usize) -> Result<()> {
 }
 
 /// Returns the length of a string (in characters), bytes, a list or a map.
-pub(super) fn size(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn size(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let size = match arg(args, 0)? {
         Value::String(text) if text.kind() == TextKind::Text => text.chars().count(),
         Value::Bytes(bytes) => bytes.len(),
@@ -77,23 +82,23 @@ pub(super) fn size(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
     Ok(Value::Int(i64::try_from(size).unwrap_or(i64::MAX)))
 }
 
-pub(super) fn contains(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn contains(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     Ok(Value::Bool(text(args, 0)?.contains(text(args, 1)?.as_str())))
 }
 
-pub(super) fn starts_with(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn starts_with(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     Ok(Value::Bool(text(args, 0)?.starts_with(text(args, 1)?.as_str())))
 }
 
-pub(super) fn ends_with(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn ends_with(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     Ok(Value::Bool(text(args, 0)?.ends_with(text(args, 1)?.as_str())))
 }
 
-pub(super) fn matches(args: Args<'_, '_>, regex: Option<&Regex>) -> Result<Value> {
+pub(super) fn matches(args: Args<'_, '_>, regex: Option<&Pattern>) -> Result<Value> {
     Ok(Value::Bool(pattern(regex)?.is_match(text(args, 0)?)))
 }
 
-pub(super) fn lower(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn lower(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let text = text(args, 0)?;
     if text.bytes().all(|b| b.is_ascii() && !b.is_ascii_uppercase()) {
         return Ok(Value::String(text.clone()));
@@ -101,36 +106,41 @@ pub(super) fn lower(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
     Ok(Value::from(text.to_lowercase()))
 }
 
-pub(super) fn upper(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn upper(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let text = text(args, 0)?;
     bounded(text.len())?;
     Ok(Value::from(text.to_uppercase()))
 }
 
 /// A part of `whole` that shares its bytes.
+#[inline]
 pub(super) fn slice(whole: &Str, part: &str) -> Value {
     let shared = whole.as_bytes().slice_ref(part.as_bytes());
     Str::from_utf8(shared).map_or_else(|_| Value::text(part), Value::String)
 }
 
-pub(super) fn trim(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn trim(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let text = text(args, 0)?;
     Ok(slice(text, text.trim()))
 }
 
-pub(super) fn split(args: Args<'_, '_>, regex: Option<&Regex>) -> Result<Value> {
-    let text = text(args, 0)?;
-    parts(text, pattern(regex)?.split(text))
+pub(super) fn split(args: Args<'_, '_>, regex: Option<&Pattern>) -> Result<Value> {
+    let (text, pattern) = (text(args, 0)?, pattern(regex)?);
+    match pattern.split_ascii(text) {
+        Some(split) => parts(text, split),
+        None => parts(text, pattern.split(text)),
+    }
 }
 
-pub(super) fn split_text(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn split_text(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let (text, separator) = (text(args, 0)?, text(args, 1)?);
     parts(text, text.split(separator.as_str()))
 }
 
 /// Drops trailing empty parts, like Java's `String.split`.
 fn parts<'t>(text: &Str, split: impl Iterator<Item = &'t str>) -> Result<Value> {
-    let mut parts: Vec<Value> = Vec::new();
+    // Guess at words of four bytes.
+    let mut parts: Vec<Value> = Vec::with_capacity((text.len() / 4).min(16));
     for part in split {
         if list_bytes(parts.len()) > MAX_EVALUATION_BYTES {
             return Err(EvalError::new(format!("split() makes more than {} parts", parts.len())));
@@ -143,14 +153,14 @@ fn parts<'t>(text: &Str, split: impl Iterator<Item = &'t str>) -> Result<Value> 
     Ok(Value::list(parts))
 }
 
-pub(super) fn replace(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn replace(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let (text, from, to) = (text(args, 0)?, text(args, 1)?, text(args, 2)?);
     bounded(text.len().saturating_add((text.matches(from.as_str()).count()) * to.len()))?;
     Ok(Value::from(text.replace(from.as_str(), to)))
 }
 
 /// `s.substring(from)` and `s.substring(from, to)`, in characters.
-pub(super) fn substring(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn substring(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let whole = text(args, 0)?;
     let at = |position: i64| -> Result<usize> {
         let error = || {
@@ -171,7 +181,7 @@ pub(super) fn substring(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> 
 }
 
 /// Returns the character index, or -1 if not found.
-pub(super) fn index_of(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn index_of(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let (whole, part) = (text(args, 0)?, text(args, 1)?);
     let position = whole.find(part.as_str()).and_then(|byte| whole.get(..byte));
     Ok(Value::Int(
@@ -179,7 +189,7 @@ pub(super) fn index_of(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
     ))
 }
 
-pub(super) fn join(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn join(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let Value::List(elements) = arg(args, 0)? else { return Err(wrong("join()", arg(args, 0)?)) };
     let separator = if args.len() > 1 { text(args, 1)?.clone() } else { Str::EMPTY };
     let mut out = String::new();
@@ -209,6 +219,7 @@ fn plain(value: &Value) -> Result<Cow<'_, str>> {
             std::str::from_utf8(bytes).map_err(|e| EvalError::new(format!("not UTF-8: {e}")))?,
         ),
         Value::Double(value) => Cow::Owned(value.to_string()),
+        Value::Int(value) => Cow::Owned(itoa::Buffer::new().format(*value).to_owned()),
         other => Cow::Owned(to_json_text(other)?),
     })
 }
@@ -219,7 +230,7 @@ fn to_json_text(value: &Value) -> Result<String> {
 }
 
 /// `'%s has %d, %.2f'.format([a, b, c])`.
-pub(super) fn format(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn format(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let template = text(args, 0)?;
     let Value::List(values) = arg(args, 1)? else { return Err(wrong("format()", arg(args, 1)?)) };
     let mut values = values.iter();
@@ -296,7 +307,7 @@ fn write_to(out: &mut String, args: std::fmt::Arguments<'_>) {
     let _ = out.write_fmt(args);
 }
 
-pub(super) fn to_int(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn to_int(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let value = arg(args, 0)?;
     let int = match value {
         Value::Int(value) => Some(*value),
@@ -320,7 +331,7 @@ pub(super) fn to_int(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
     int.map(Value::Int).ok_or_else(|| EvalError::new(format!("int({value}) is not possible")))
 }
 
-pub(super) fn to_double(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn to_double(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let value = arg(args, 0)?;
     let double = match &*value.operand() {
         Value::Int(value) => Some(*value as f64),
@@ -333,7 +344,7 @@ pub(super) fn to_double(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> 
         .ok_or_else(|| EvalError::new(format!("double({value}) is not possible")))
 }
 
-pub(super) fn to_bool(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn to_bool(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let value = arg(args, 0)?;
     if let Value::Bool(value) = value {
         return Ok(Value::Bool(*value));
@@ -345,7 +356,7 @@ pub(super) fn to_bool(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
     }
 }
 
-pub(super) fn to_string(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn to_string(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     match arg(args, 0)? {
         Value::String(text) if text.kind() != TextKind::Number => {
             Ok(Value::String(text.clone().with_kind(TextKind::Text)))
@@ -355,7 +366,7 @@ pub(super) fn to_string(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> 
     }
 }
 
-pub(super) fn to_bytes(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn to_bytes(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     match arg(args, 0)? {
         Value::Bytes(bytes) => Ok(Value::Bytes(bytes.clone())),
         Value::String(text) if text.kind() == TextKind::Text => {
@@ -365,21 +376,21 @@ pub(super) fn to_bytes(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
     }
 }
 
-pub(super) fn to_dyn(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn to_dyn(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     arg(args, 0).cloned()
 }
 
-pub(super) fn parse_json(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn parse_json(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     json::read_shared(octets(args, 0)?, Numbers::Exact)
         .map_err(|e| EvalError::new(format!("not JSON: {e}")))
 }
 
-pub(super) fn to_json(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn to_json(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     to_json_text(arg(args, 0)?).map(Value::from)
 }
 
 /// The second map's entries win.
-pub(super) fn merge(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn merge(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     match (arg(args, 0)?, arg(args, 1)?) {
         (Value::Map(a), Value::Map(b)) => {
             let mut merged: Map = (**a).clone();
@@ -390,7 +401,7 @@ pub(super) fn merge(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
     }
 }
 
-pub(super) fn omit(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn omit(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let Value::Map(map) = arg(args, 0)? else { return Err(wrong("omit()", arg(args, 0)?)) };
     let mut rest: Map = (**map).clone();
     rest.remove(text(args, 1)?.as_str());

@@ -60,19 +60,23 @@ pub(crate) fn parse_duration(text: &str) -> Option<std::time::Duration> {
 }
 
 fn digits(text: &str) -> usize {
-    text.len() - text.trim_start_matches(|c: char| c.is_ascii_digit()).len()
+    text.bytes().take_while(u8::is_ascii_digit).count()
 }
 
+#[inline]
 pub(super) fn number(text: &str) -> Option<i64> {
-    if digits(text) == text.len() { text.parse().ok() } else { None }
+    let append = |number: i64, byte: u8| {
+        number.checked_mul(10)?.checked_add(char::from(byte).to_digit(10)?.into())
+    };
+    text.bytes().try_fold(0, append).filter(|_| !text.is_empty())
 }
 
 /// Parses a leading decimal fraction into billionths, and returns the remaining text.
 pub(super) fn fraction(text: &str) -> Option<(i64, &str)> {
     let Some(decimals) = text.strip_prefix('.') else { return Some((0, text)) };
     let (decimals, rest) = decimals.split_at(digits(decimals));
-    let billionths = format!("{decimals:0<9}");
-    (!decimals.is_empty()).then_some((number(billionths.get(..9)?)?, rest))
+    let kept = decimals.get(..9).unwrap_or(decimals);
+    Some((number(kept)? * 10_i64.pow(9 - kept.len() as u32), rest))
 }
 
 /// Formats as seconds, as in JSON.

@@ -2,25 +2,25 @@
 
 use super::builtins::{Args, bounded, list, octets, text, wrong};
 use super::op::{EvalError, Result};
+use super::pattern::Pattern;
 use crate::Value;
 use crate::format::csv::Dialect;
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD};
 use md5::{Digest, Md5};
-use regex::Regex;
 use ring::{digest, hmac};
 
 fn invalid(error: impl ToString) -> EvalError {
     EvalError::new(error.to_string())
 }
 
-pub(super) fn base64_encode(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn base64_encode(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let bytes = octets(args, 0)?;
     bounded(bytes.len().div_ceil(3) * 4)?;
     Ok(STANDARD.encode(bytes).into())
 }
 
-pub(super) fn base64_decode(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn base64_decode(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let bytes = STANDARD_NO_PAD.decode(text(args, 0)?.trim_end_matches('='));
     Ok(Value::Bytes(bytes.map_err(|error| invalid(format!("not Base64: {error}")))?.into()))
 }
@@ -31,13 +31,13 @@ pub(super) fn dialect(separator: Option<&Value>) -> Result<Dialect> {
     Dialect::new(separator.transpose()?.map(|text| text.as_str())).map_err(invalid)
 }
 
-pub(super) fn parse_csv(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
-    let cells = dialect(args.get(1).map(AsRef::as_ref))?.split(text(args, 0)?).map_err(invalid)?;
+pub(super) fn parse_csv(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
+    let cells = dialect(args.get(1).copied())?.split(text(args, 0)?).map_err(invalid)?;
     Ok(Value::list(cells.iter().map(|cell| Value::text(cell)).collect()))
 }
 
-pub(super) fn to_csv(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
-    dialect(args.get(1).map(AsRef::as_ref))?.join(list(args, 0)?).map(Value::from).map_err(invalid)
+pub(super) fn to_csv(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
+    dialect(args.get(1).copied())?.join(list(args, 0)?).map(Value::from).map_err(invalid)
 }
 
 fn hex(hash: impl AsRef<[u8]>) -> Value {
@@ -45,7 +45,7 @@ fn hex(hash: impl AsRef<[u8]>) -> Value {
     nibbles.filter_map(|nibble| char::from_digit(nibble.into(), 16)).collect::<String>().into()
 }
 
-pub(super) fn md5(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn md5(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     Ok(hex(Md5::digest(octets(args, 0)?)))
 }
 
@@ -53,6 +53,6 @@ pub(super) fn sha(args: Args<'_, '_>, algorithm: &'static digest::Algorithm) -> 
     Ok(hex(digest::digest(algorithm, octets(args, 0)?)))
 }
 
-pub(super) fn hmac_sha256(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn hmac_sha256(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     Ok(hex(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, octets(args, 1)?), octets(args, 0)?)))
 }

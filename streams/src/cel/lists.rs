@@ -4,9 +4,9 @@ use super::MAX_EVALUATION_BYTES;
 use super::budget::list_bytes;
 use super::builtins::{Args, arg, int, list};
 use super::op::{Arithmetic, EvalError, Result, arithmetic, mismatch, order};
+use super::pattern::Pattern;
 use crate::Value;
 use crate::value::Decimal;
-use regex::Regex;
 use std::cmp::Ordering;
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -21,7 +21,7 @@ pub(super) fn bounded_list(elements: impl Iterator<Item = Value>) -> Result<Valu
     Ok(Value::list(elements))
 }
 
-pub(super) fn sort(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn sort(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     sorted(list(args, 0)?.iter().map(|element| (element.clone(), element.clone())).collect())
 }
 
@@ -44,14 +44,14 @@ fn total_order(a: &Value, b: &Value) -> Ordering {
     }
 }
 
-pub(super) fn reverse(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn reverse(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     Ok(match arg(args, 0)?.as_text() {
         Some(text) => text.chars().rev().collect::<String>().into(),
         None => Value::list(list(args, 0)?.iter().rev().cloned().collect()),
     })
 }
 
-pub(super) fn distinct(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn distinct(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let (mut seen, mut kept) = (HashMap::<u64, Vec<&Value>>::new(), Vec::new());
     for element in list(args, 0)? {
         let mut hasher = DefaultHasher::new();
@@ -84,7 +84,7 @@ fn hash(value: &Value, hasher: &mut DefaultHasher) {
     }
 }
 
-pub(super) fn flatten(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn flatten(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let parts = list(args, 0)?.iter().flat_map(|element| match element {
         Value::List(inner) => inner.as_slice(),
         other => std::slice::from_ref(other),
@@ -92,7 +92,7 @@ pub(super) fn flatten(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
     bounded_list(parts.cloned())
 }
 
-pub(super) fn slice(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn slice(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let (elements, from, to) = (list(args, 0)?, int(args, 1)?, int(args, 2)?);
     let bounds = usize::try_from(from).ok().zip(usize::try_from(to).ok());
     let part = bounds.and_then(|(from, to)| elements.get(from..to)).ok_or_else(|| {
@@ -101,20 +101,20 @@ pub(super) fn slice(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
     Ok(Value::list(part.to_vec()))
 }
 
-pub(super) fn first(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn first(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     Ok(list(args, 0)?.first().cloned().unwrap_or_default())
 }
 
-pub(super) fn last(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn last(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     Ok(list(args, 0)?.last().cloned().unwrap_or_default())
 }
 
-pub(super) fn sum(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn sum(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     list(args, 0)?
         .iter()
         .try_fold(Value::Int(0), |sum, next| arithmetic(Arithmetic::Add, &sum, next))
 }
 
-pub(super) fn range(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn range(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     bounded_list((0..int(args, 0)?).map(Value::Int))
 }

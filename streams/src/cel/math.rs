@@ -2,15 +2,21 @@
 
 use super::builtins::{Args, arg, int, list, wrong};
 use super::op::{Arithmetic, EvalError, Result, mismatch, negate, order};
+use super::pattern::Pattern;
 use crate::Value;
-use crate::value::Decimal;
 use crate::value::decimal::MAX_DIGITS;
+use crate::value::{Decimal, SmallDecimal};
 use bigdecimal::RoundingMode;
-use regex::Regex;
 use std::cmp::Ordering;
 
-pub(super) fn to_decimal(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn to_decimal(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let value = arg(args, 0)?;
+    let small = value
+        .as_text()
+        .map_or_else(|| SmallDecimal::of(value), |text| SmallDecimal::parse(text.as_bytes()));
+    if let Some(small) = small {
+        return Ok(small.into_value());
+    }
     let decimal =
         value.as_text().map_or_else(|| Decimal::of(value), |text| Decimal::parse(text.trim()));
     decimal.map(Decimal::into_value).ok_or_else(|| {
@@ -22,6 +28,15 @@ pub(super) fn to_decimal(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value>
 
 /// Computes with both operands converted to decimals.
 pub(super) fn decimal_arithmetic(which: Arithmetic, a: &Value, b: &Value) -> Result<Value> {
+    let small = SmallDecimal::of(a).zip(SmallDecimal::of(b)).and_then(|(a, b)| match which {
+        Arithmetic::Add => a.checked_add(b),
+        Arithmetic::Subtract => a.checked_sub(b),
+        Arithmetic::Multiply => a.checked_mul(b),
+        Arithmetic::Divide | Arithmetic::Modulo => None,
+    });
+    if let Some(small) = small {
+        return Ok(small.into_value());
+    }
     let symbol = which.symbol();
     let (a, b) = Decimal::of(a).zip(Decimal::of(b)).ok_or_else(|| mismatch(symbol, a, b))?;
     let result = match which {
@@ -47,6 +62,12 @@ pub(super) fn round(args: Args<'_, '_>, mode: RoundingMode) -> Result<Value> {
     if !value.is_decimal() && !double(args, 0)?.is_finite() {
         return Ok(value.clone());
     }
+    let small = SmallDecimal::of(value).and_then(|exact| exact.round(places, mode));
+    match (value, small, small.and_then(SmallDecimal::to_f64)) {
+        (_, Some(rounded), _) if value.is_decimal() => return Ok(rounded.into_value()),
+        (Value::Double(_) | Value::String(_), _, Some(rounded)) => return Ok(rounded.into()),
+        _ => {}
+    }
     let rounded = Decimal::of(value).and_then(|exact| exact.round(places, mode));
     let rounded = rounded.and_then(|rounded| match value {
         Value::Int(_) => rounded.to_i64().map(Value::Int),
@@ -71,12 +92,12 @@ pub(super) fn binary(args: Args<'_, '_>, f: fn(f64, f64) -> f64) -> Result<Value
     Ok(f(double(args, 0)?, double(args, 1)?).into())
 }
 
-pub(super) fn abs(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn abs(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let value = arg(args, 0)?;
     if double(args, 0)?.is_sign_negative() { negate(value) } else { Ok(value.clone()) }
 }
 
-pub(super) fn sign(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn sign(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let value = arg(args, 0)?;
     match (value, order(value, &Value::Int(0)).map(|order| order as i64)) {
         (_, None) => unary(args, f64::signum),
@@ -88,11 +109,11 @@ pub(super) fn sign(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
     }
 }
 
-pub(super) fn least(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn least(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     extreme(args, Ordering::Less)
 }
 
-pub(super) fn greatest(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn greatest(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     extreme(args, Ordering::Greater)
 }
 

@@ -1,8 +1,8 @@
 //! CEL expressions: parsed by the `cel` crate, type-checked and evaluated here.
 //!
 //! An expression is compiled once, before the app starts. [`check`] types each syntax node and
-//! lowers it to [`op::Op`], with all names resolved. Evaluation needs no lookups or variable map,
-//! and borrows values where possible.
+//! lowers it to [`op::Op`], with all names resolved. [`optimize`] folds its constants and finds the
+//! fields that it reads, and [`eval`] runs it.
 //!
 //! An expression is at most [`MAX_EXPRESSION_BYTES`] long and [`MAX_DEPTH`] deep. An evaluation is
 //! limited to [`MAX_STEPS`] loop steps, [`MAX_TEXT_BYTES`] per string and [`MAX_EVALUATION_BYTES`]
@@ -15,12 +15,15 @@ mod check;
 mod conformance;
 mod duration;
 mod encodings;
+mod eval;
 mod functions;
 mod lists;
 mod math;
 mod op;
+mod optimize;
 mod param;
 mod parse;
+mod pattern;
 mod problem;
 mod scope;
 mod show;
@@ -45,9 +48,10 @@ pub use scope::{Bindings, Scope};
 pub(crate) use time_text::epoch_millis;
 pub(crate) use types::Type as InnerType;
 
+use crate::value::Fields;
 use crate::{Type, Value};
+use eval::Evaluation;
 use op::Op;
-use std::borrow::Cow;
 use std::sync::Arc;
 
 /// Maximum expression length in bytes.
@@ -68,17 +72,23 @@ pub struct Expression {
     root: Arc<Op>,
     ty: Type,
     has_decimals: bool,
+    input_fields: Fields,
 }
 
 impl Expression {
     /// Compiles `source` with the variables of `scope`. Errors have a 1-based line and column, and
     /// suggest a fix.
     pub fn compile(source: &str, scope: &Scope) -> Result<Expression, Problem> {
-        let check::Root { op, ty, has_decimals } = parse::on_big_stack(|| {
+        let check::Root { mut op, ty, has_decimals } = parse::on_big_stack(|| {
             let parsed = parse::parse(source)?;
             check::check(&parsed, scope)
         })?;
-        Ok(Expression { source: source.into(), root: Arc::new(op), ty: (&ty).into(), has_decimals })
+        optimize::simplify(&mut op);
+        let input = scope.find("value").or_else(|| scope.find("left"));
+        let input_fields = input
+            .map_or_else(Fields::none, |(var, _)| optimize::fields_read(&mut op, var, Fields::All));
+        let (root, ty) = (Arc::new(op), (&ty).into());
+        Ok(Expression { source: source.into(), root, ty, has_decimals, input_fields })
     }
 
     pub fn type_of(&self) -> &Type {
@@ -90,22 +100,29 @@ impl Expression {
         self.has_decimals
     }
 
+    /// Returns the fields that the expression reads of `value`, or of `left` in a join.
+    pub(crate) fn input_fields(&self) -> &Fields {
+        &self.input_fields
+    }
+
     pub fn source(&self) -> &str {
         &self.source
     }
 
+    #[inline]
     pub fn eval(&self, bindings: &Bindings<'_>) -> Result<Value, EvalError> {
         self.eval_with(bindings, &[])
     }
 
     /// Evaluates with `further` bound to the [`Scope::with_variable`] variables, in order. Missing
     /// values are null.
+    #[inline]
     pub fn eval_with(
         &self,
         bindings: &Bindings<'_>,
         further: &[&Value],
     ) -> Result<Value, EvalError> {
-        op::eval(&self.root, bindings, further).map(Cow::into_owned)
+        self.eval_within(bindings, further, &mut Budget::default())
     }
 
     /// Like [`Expression::eval_with`], with one budget for evaluations whose results are kept
@@ -116,13 +133,17 @@ impl Expression {
         further: &[&Value],
         budget: &mut Budget,
     ) -> Result<Value, EvalError> {
-        op::eval_within(&self.root, bindings, further, budget)
+        Evaluation { bindings, further, budget }.owned(&self.root, None)
     }
 
     /// Evaluates a condition. A non-boolean result, which can only come from JSON, is an error.
     pub fn holds(&self, bindings: &Bindings<'_>) -> Result<bool, EvalError> {
-        match op::eval(&self.root, bindings, &[])?.as_ref() {
-            Value::Bool(holds) => Ok(*holds),
+        let evaluation = Evaluation { bindings, further: &[], budget: &Budget::default() };
+        if matches!(*self.root, Op::Equal { .. } | Op::Compare(..) | Op::And(_) | Op::Or(_)) {
+            return evaluation.truth(&self.root, None);
+        }
+        match evaluation.owned(&self.root, None)? {
+            Value::Bool(holds) => Ok(holds),
             other => Err(EvalError::new(format!(
                 "`{}` is {} here, not true or false",
                 self.source,

@@ -3,20 +3,20 @@
 use super::builtins::{Args, bounded, int, pattern, slice, text};
 use super::lists::bounded_list;
 use super::op::{EvalError, Result};
+use super::pattern::Pattern;
 use crate::Value;
 use protocol::Str;
-use regex::Regex;
 
-pub(super) fn lower_ascii(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn lower_ascii(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     Ok(text(args, 0)?.to_ascii_lowercase().into())
 }
 
-pub(super) fn upper_ascii(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn upper_ascii(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     Ok(text(args, 0)?.to_ascii_uppercase().into())
 }
 
 /// The position after the last character gives an empty string.
-pub(super) fn char_at(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn char_at(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let (whole, position) = (text(args, 0)?, int(args, 1)?);
     let found = usize::try_from(position).ok().and_then(|at| whole.split("").skip(1).nth(at));
     found
@@ -24,12 +24,12 @@ pub(super) fn char_at(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
         .ok_or_else(|| EvalError::new(format!("position {position} is out of the text")))
 }
 
-pub(super) fn last_index_of(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn last_index_of(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let parts = text(args, 0)?.rsplit_once(text(args, 1)?.as_str());
     Ok(Value::Int(parts.map_or(-1, |(before, _)| before.chars().count() as i64)))
 }
 
-pub(super) fn regex_replace(args: Args<'_, '_>, regex: Option<&Regex>) -> Result<Value> {
+pub(super) fn regex_replace(args: Args<'_, '_>, regex: Option<&Pattern>) -> Result<Value> {
     let (whole, regex) = (text(args, 0)?.as_str(), pattern(regex)?);
     let parts = replacement(text(args, 1)?, regex)?;
     let (mut out, mut end) = (String::new(), 0);
@@ -53,7 +53,7 @@ enum Part<'a> {
 }
 
 /// Parses a replacement, in which `\1` is a group and `\\` is a backslash.
-fn replacement<'a>(mut rest: &'a str, regex: &Regex) -> Result<Vec<Part<'a>>> {
+fn replacement<'a>(mut rest: &'a str, regex: &Pattern) -> Result<Vec<Part<'a>>> {
     let (mut parts, groups) = (Vec::new(), regex.captures_len() - 1);
     while let Some((before, after)) = rest.split_once('\\') {
         let (escaped, after) = after.split_at_checked(1).unwrap_or_default();
@@ -73,16 +73,16 @@ fn replacement<'a>(mut rest: &'a str, regex: &Regex) -> Result<Vec<Part<'a>>> {
     Ok(parts)
 }
 
-pub(super) fn regex_extract(args: Args<'_, '_>, regex: Option<&Regex>) -> Result<Value> {
+pub(super) fn regex_extract(args: Args<'_, '_>, regex: Option<&Pattern>) -> Result<Value> {
     Ok(extracted(text(args, 0)?, pattern(regex)?)?.next().unwrap_or_default())
 }
 
-pub(super) fn regex_extract_all(args: Args<'_, '_>, regex: Option<&Regex>) -> Result<Value> {
+pub(super) fn regex_extract_all(args: Args<'_, '_>, regex: Option<&Pattern>) -> Result<Value> {
     bounded_list(extracted(text(args, 0)?, pattern(regex)?)?)
 }
 
 /// Returns the group of each match, or the whole match if the pattern has no group.
-fn extracted(whole: &Str, regex: &Regex) -> Result<impl Iterator<Item = Value>> {
+fn extracted(whole: &Str, regex: &Pattern) -> Result<impl Iterator<Item = Value>> {
     let group = regex.captures_len() - 1;
     if group > 1 {
         return Err(EvalError::new(

@@ -2,6 +2,7 @@
 
 use super::builtins::{Args, arg, bounded, text, wrong};
 use super::op::{EvalError, Result};
+use super::pattern::Pattern;
 use super::times::{Time, to_zone};
 use super::timestamp::{Timestamp, Zone};
 use super::zone_text;
@@ -9,7 +10,6 @@ use crate::Value;
 use jiff::fmt::strtime;
 use jiff::fmt::temporal::Pieces;
 use jiff::tz::Offset;
-use regex::Regex;
 
 /// Parses an ISO 8601 date or time. `zone` applies if the text has none.
 pub(super) fn parse(text: &str, zone: Zone) -> Option<Timestamp> {
@@ -58,7 +58,7 @@ pub(super) fn check_pattern(pattern: &Value) -> Result<()> {
     )))
 }
 
-pub(super) fn parse_time(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn parse_time(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let (input, pattern) = (text(args, 0)?, text(args, 1)?);
     let mismatch = |error| {
         EvalError::new(format!("{input:?} is not a time of the pattern {pattern:?}: {error}"))
@@ -79,7 +79,7 @@ pub(super) fn parse_time(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value>
         .ok_or_else(|| EvalError::new(format!("{input:?} is out of range")))
 }
 
-pub(super) fn format_time(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn format_time(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     /// The widest padding of a directive.
     const MAX_DIRECTIVE_BYTES: usize = 255;
     let (value, pattern) = (arg(args, 0)?, text(args, 1)?);

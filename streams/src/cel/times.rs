@@ -3,6 +3,7 @@
 use super::builtins::{Args, arg, int, wrong};
 use super::duration::Duration;
 use super::op::{Arithmetic, EvalError, Result, mismatch};
+use super::pattern::Pattern;
 use super::time_text;
 use super::timestamp::{Timestamp, Zone};
 use super::types::Type;
@@ -10,7 +11,6 @@ use crate::Value;
 use crate::value::Decimal;
 use jiff::SignedDuration;
 use protocol::{Str, TextKind};
-use regex::Regex;
 use std::cmp::Ordering;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -48,7 +48,7 @@ impl Time {
 }
 
 /// Converts an ISO 8601 string or seconds since the Unix epoch.
-pub(super) fn to_timestamp(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn to_timestamp(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let value = arg(args, 0)?;
     let (time, hint) = match (value.as_text(), Time::of(value)) {
         (_, Some(Time::Timestamp(_))) => return Ok(value.clone()),
@@ -74,14 +74,14 @@ fn seconds(number: &Value) -> Option<SignedDuration> {
     Some(SignedDuration::from_nanos(duration.nanos()))
 }
 
-pub(super) fn from_millis(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn from_millis(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let millis = int(args, 0)?;
     let time = Timestamp::from_epoch(SignedDuration::from_millis(millis));
     time.map(|time| Time::Timestamp(time).value())
         .ok_or_else(|| EvalError::new(format!("timestampMillis({millis}) is out of range")))
 }
 
-pub(super) fn to_millis(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn to_millis(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     match Time::of(arg(args, 0)?) {
         Some(Time::Timestamp(time)) => Ok(Value::Int(time.millis())),
         Some(Time::Duration(duration)) => Ok(Value::Int(duration.nanos() / 1_000_000)),
@@ -89,7 +89,7 @@ pub(super) fn to_millis(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> 
     }
 }
 
-pub(super) fn to_duration(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn to_duration(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let value = arg(args, 0)?;
     if let Some(Time::Duration(_)) = Time::of(value) {
         return Ok(value.clone());
@@ -126,7 +126,7 @@ pub(super) enum Part {
 /// `time.getHours()`, or `time.getHours('Europe/Prague')`.
 pub(super) fn part(args: Args<'_, '_>, part: Part) -> Result<Value> {
     let value = arg(args, 0)?;
-    let zone = args.get(1).map(|zone| to_zone(zone)).transpose()?;
+    let zone = args.get(1).copied().map(to_zone).transpose()?;
     Ok(Value::Int(match Time::of(value) {
         Some(Time::Timestamp(time)) => part_of(time, zone.as_ref(), part)?,
         Some(Time::Duration(duration)) => match part {

@@ -77,8 +77,10 @@ impl Timestamp {
         let (nanos, zone) = fraction(text.get(19..)?)?;
         let nanos = i32::try_from(nanos).ok()?;
         let local = DateTime::new(year, month, day, hour, minute, second, nanos).ok()?;
-        let offset = if zone == "Z" { 0 } else { offset(zone)? };
-        let time = local.checked_sub(SignedDuration::from_secs(offset));
+        if zone == "Z" {
+            return Timestamp::within(local);
+        }
+        let time = local.checked_sub(SignedDuration::from_secs(offset(zone)?));
         time.ok().and_then(Timestamp::within)
     }
 

@@ -2,9 +2,9 @@
 
 use super::builtins::{Args, arg};
 use super::op::Result;
+use super::pattern::Pattern;
 use crate::Value;
 use protocol::TextKind;
-use regex::Regex;
 
 const NAMES: [&str; 11] = [
     "null_type",
@@ -25,7 +25,7 @@ pub(super) fn type_name(name: &str) -> Option<&'static str> {
     NAMES.into_iter().find(|known| *known == name)
 }
 
-pub(super) fn type_of(args: Args<'_, '_>, _: Option<&Regex>) -> Result<Value> {
+pub(super) fn type_of(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     Ok(Value::text(match arg(args, 0)? {
         Value::Null => "null_type",
         Value::Bool(_) => "bool",

@@ -33,6 +33,7 @@ pub struct DatumError {
 }
 
 impl DatumError {
+    #[cold]
     pub(crate) fn new(found: &Value, wanted: &'static str) -> DatumError {
         DatumError { found: found.type_of().to_string(), wanted }
     }
@@ -45,6 +46,7 @@ fn error<T>(value: &Value, wanted: &'static str) -> Result<T, DatumError> {
 impl Datum for String {
     const SERDE: Serde = Serde::String;
 
+    #[inline]
     fn from_value(value: &Value) -> Result<String, DatumError> {
         match value {
             Value::String(text) => Ok(text.as_str().to_owned()),
@@ -52,6 +54,7 @@ impl Datum for String {
         }
     }
 
+    #[inline]
     fn into_value(self) -> Value {
         Value::from(self)
     }
@@ -61,6 +64,7 @@ impl Datum for String {
 impl Datum for Str {
     const SERDE: Serde = Serde::String;
 
+    #[inline]
     fn from_value(value: &Value) -> Result<Str, DatumError> {
         match value {
             Value::String(text) => Ok(text.clone().with_kind(TextKind::Text)),
@@ -68,6 +72,7 @@ impl Datum for Str {
         }
     }
 
+    #[inline]
     fn into_value(self) -> Value {
         Value::String(self.with_kind(TextKind::Text))
     }
@@ -76,6 +81,7 @@ impl Datum for Str {
 impl Datum for i64 {
     const SERDE: Serde = Serde::Long;
 
+    #[inline]
     fn from_value(value: &Value) -> Result<i64, DatumError> {
         match value {
             Value::Int(value) => Ok(*value),
@@ -83,6 +89,7 @@ impl Datum for i64 {
         }
     }
 
+    #[inline]
     fn into_value(self) -> Value {
         Value::Int(self)
     }
@@ -91,6 +98,7 @@ impl Datum for i64 {
 impl Datum for f64 {
     const SERDE: Serde = Serde::Double;
 
+    #[inline]
     fn from_value(value: &Value) -> Result<f64, DatumError> {
         match &*value.operand() {
             Value::Double(value) => Ok(*value),
@@ -98,6 +106,7 @@ impl Datum for f64 {
         }
     }
 
+    #[inline]
     fn into_value(self) -> Value {
         Value::Double(self)
     }
@@ -106,6 +115,7 @@ impl Datum for f64 {
 impl Datum for bool {
     const SERDE: Serde = Serde::Boolean;
 
+    #[inline]
     fn from_value(value: &Value) -> Result<bool, DatumError> {
         match value {
             Value::Bool(value) => Ok(*value),
@@ -113,6 +123,7 @@ impl Datum for bool {
         }
     }
 
+    #[inline]
     fn into_value(self) -> Value {
         Value::Bool(self)
     }
@@ -121,6 +132,7 @@ impl Datum for bool {
 impl Datum for Bytes {
     const SERDE: Serde = Serde::Bytes;
 
+    #[inline]
     fn from_value(value: &Value) -> Result<Bytes, DatumError> {
         match value {
             Value::Bytes(bytes) => Ok(bytes.clone()),
@@ -128,6 +140,7 @@ impl Datum for Bytes {
         }
     }
 
+    #[inline]
     fn into_value(self) -> Value {
         Value::Bytes(self)
     }
@@ -137,10 +150,12 @@ impl Datum for Bytes {
 impl Datum for Value {
     const SERDE: Serde = Serde::Json;
 
+    #[inline]
     fn from_value(value: &Value) -> Result<Value, DatumError> {
         Ok(value.clone())
     }
 
+    #[inline]
     fn into_value(self) -> Value {
         self
     }
@@ -158,10 +173,12 @@ impl<T: Datum> Datum for Option<T> {
         T::format_within_window()
     }
 
+    #[inline]
     fn from_value(value: &Value) -> Result<Option<T>, DatumError> {
         if value.is_null() { Ok(None) } else { T::from_value(value).map(Some) }
     }
 
+    #[inline]
     fn into_value(self) -> Value {
         self.map_or(Value::Null, T::into_value)
     }

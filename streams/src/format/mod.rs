@@ -11,7 +11,8 @@ mod void;
 mod widened;
 mod windowed;
 
-use crate::json::Numbers;
+use crate::json::{Decoding, Numbers};
+use crate::value::Fields;
 use crate::{Serde, SerdeError, Type, Value};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -98,7 +99,7 @@ impl FormatError {
 
 /// The format of a key or value.
 #[derive(Clone, Debug)]
-pub struct Format(Kind, Numbers);
+pub struct Format(Kind, Decoding);
 
 #[derive(Clone, Debug)]
 enum Kind {
@@ -108,13 +109,13 @@ enum Kind {
 
 impl From<Serde> for Format {
     fn from(serde: Serde) -> Format {
-        Format(Kind::Plain(serde), Numbers::Plain)
+        Format(Kind::Plain(serde), Decoding::default())
     }
 }
 
 impl Format {
     pub fn new(codec: impl Codec + 'static) -> Format {
-        Format(Kind::Codec(Arc::new(codec)), Numbers::Plain)
+        Format(Kind::Codec(Arc::new(codec)), Decoding::default())
     }
 
     /// Preserves the text of JSON numbers, as a `StreamsApp` does for its values. A number that a
@@ -122,7 +123,7 @@ impl Format {
     /// [`protocol::TextKind::Number`].
     #[must_use]
     pub fn with_exact_numbers(self) -> Format {
-        Format(self.0, Numbers::Exact)
+        Format(self.0, Decoding { numbers: Numbers::Exact, ..self.1 })
     }
 
     /// Returns the format in which a `StreamsApp` stores values of type `ty`.
@@ -130,8 +131,13 @@ impl Format {
         Format::from(Serde::for_type(ty)).with_exact_numbers()
     }
 
-    pub(crate) fn numbers(&self) -> Numbers {
-        self.1
+    pub(crate) fn numbers(&self) -> &Decoding {
+        &self.1
+    }
+
+    /// Selects the fields that a source builds. [`Format::read`] always builds all of them.
+    pub(crate) fn select(&mut self, wanted: Fields) {
+        self.1.wanted = wanted;
     }
 
     /// The format that a `StreamsApp` calls `name`, unless it uses a registry.
@@ -150,6 +156,7 @@ impl Format {
     }
 
     /// Returns the plain serde, or `Serde::Bytes` for a codec.
+    #[inline]
     pub fn serde(&self) -> Serde {
         match &self.0 {
             Kind::Plain(serde) => *serde,
@@ -210,8 +217,8 @@ impl Format {
     pub fn read(&self, bytes: Option<&Bytes>) -> Result<Value, FormatError> {
         match (&self.0, bytes) {
             (_, None) => Ok(Value::Null),
-            (Kind::Plain(serde), bytes) => Ok(serde.read_with(bytes, self.1)?),
-            (Kind::Codec(codec), Some(bytes)) if self.1 == Numbers::Exact => {
+            (Kind::Plain(serde), bytes) => Ok(serde.read_with(bytes, self.1.numbers)?),
+            (Kind::Codec(codec), Some(bytes)) if self.1.numbers == Numbers::Exact => {
                 codec.read_exact(bytes)
             }
             (Kind::Codec(codec), Some(bytes)) => codec.read(bytes),
@@ -220,7 +227,7 @@ impl Format {
 
     pub fn write(&self, value: &Value) -> Result<Option<Bytes>, FormatError> {
         match &self.0 {
-            Kind::Plain(serde) => Ok(serde.write_with(value, self.1)?),
+            Kind::Plain(serde) => Ok(serde.write_with(value, self.1.numbers)?),
             Kind::Codec(_) if value.is_null() => Ok(None),
             Kind::Codec(codec) => codec.write(value).map(Some),
         }

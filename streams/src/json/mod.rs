@@ -1,11 +1,12 @@
 //! JSON text of a [`Value`].
 
 pub(crate) mod legacy;
-mod names;
 mod read;
+mod scanner;
 mod write;
 
 use crate::Value;
+use crate::value::Fields;
 
 pub(crate) use read::{LayoutReader, read, read_shared};
 pub(crate) use write::{write, write_with};
@@ -18,6 +19,14 @@ pub(crate) enum Numbers {
     Plain,
     /// They keep their text, and decimals are written so that they are read as decimals again.
     Exact,
+}
+
+/// Settings of a [`LayoutReader`].
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Decoding {
+    pub numbers: Numbers,
+    /// Other fields are validated, but omitted from the value.
+    pub wanted: Fields,
 }
 
 /// Rejects the scalars that JSON cannot represent, without serializing `value`.
@@ -48,19 +57,36 @@ pub(crate) enum JsonError {
     TooDeep,
 }
 
-/// The position of the first quote, backslash or control character. It looks at eight bytes at a
-/// time.
+/// A one in each byte of a word.
+const ONES: u64 = u64::MAX / 0xff;
+
+/// The position of the first quote, backslash or control character.
+#[inline]
 fn end_of_plain_text(bytes: &[u8]) -> Option<usize> {
-    const ONES: u64 = u64::MAX / 0xff;
+    end_of_run::<false>(bytes)
+}
+
+/// Like [`end_of_plain_text`], but with `ASCII` it also stops at other characters. It looks at eight
+/// bytes at a time.
+#[inline]
+fn end_of_run<const ASCII: bool>(bytes: &[u8]) -> Option<usize> {
     let below = |word: u64, byte: u8| word.wrapping_sub(ONES * u64::from(byte)) & !word;
     let equal = |word: u64, byte: u8| below(word ^ (ONES * u64::from(byte)), 1);
-    let (words, rest) = bytes.as_chunks::<8>();
-    for (number, word) in words.iter().enumerate() {
+    let find = |word: &[u8; 8]| {
         let word = u64::from_le_bytes(*word);
-        let found = (equal(word, b'"') | equal(word, b'\\') | below(word, b' ')) & (ONES << 7);
-        if found != 0 {
-            return Some(number * 8 + found.trailing_zeros() as usize / 8);
+        let special = equal(word, b'"') | equal(word, b'\\') | below(word, b' ');
+        let found = (special | if ASCII { word } else { 0 }) & (ONES << 7);
+        (found != 0).then_some(found.trailing_zeros() as usize / 8)
+    };
+    let Some(last) = bytes.last_chunk() else {
+        return bytes
+            .iter()
+            .position(|b| matches!(b, b'"' | b'\\' | 0..b' ') || (ASCII && !b.is_ascii()));
+    };
+    for (number, word) in bytes.as_chunks().0.iter().enumerate() {
+        if let Some(at) = find(word) {
+            return Some(number * 8 + at);
         }
     }
-    Some(words.len() * 8 + rest.iter().position(|b| matches!(b, b'"' | b'\\' | 0..b' '))?)
+    Some(bytes.len() - 8 + find(last)?)
 }

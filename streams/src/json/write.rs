@@ -34,7 +34,7 @@ impl Writer {
             Value::Null => self.raw(b"null"),
             Value::Bool(true) => self.raw(b"true"),
             Value::Bool(false) => self.raw(b"false"),
-            Value::Int(value) => self.scalar(value),
+            Value::Int(value) => self.raw(itoa::Buffer::new().format(*value).as_bytes()),
             Value::Double(value) if value.is_finite() => self.scalar(value),
             Value::Double(value) => Err(JsonError::NotFinite(value.to_string())),
             Value::String(text) => match (NumberText::of(value), self.numbers) {
@@ -65,17 +65,20 @@ impl Writer {
         }
     }
 
+    #[inline]
     fn comma(&mut self, index: usize) {
         if index > 0 {
             self.out.push(b',');
         }
     }
 
+    #[inline]
     fn raw(&mut self, text: &[u8]) -> Result<(), JsonError> {
         self.out.extend_from_slice(text);
         self.bounded()
     }
 
+    #[inline]
     fn string(&mut self, text: &str) -> Result<(), JsonError> {
         if end_of_plain_text(text.as_bytes()).is_some() {
             return self.scalar(text);
@@ -91,6 +94,7 @@ impl Writer {
         self.bounded()
     }
 
+    #[inline]
     fn bounded(&self) -> Result<(), JsonError> {
         if self.out.len() > self.max_bytes {
             return Err(JsonError::TooLong(self.max_bytes));

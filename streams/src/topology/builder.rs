@@ -343,6 +343,7 @@ impl GraphBuilder {
         if seen.is_empty() {
             return Err(TopologyError::NoSource);
         }
+        self.declare_key_filters();
         let subtopologies = split(&self.nodes);
         let topology = Topology {
             nodes: self.nodes,
@@ -360,7 +361,7 @@ impl GraphBuilder {
             late_records: None,
             logs_record_data: false,
         };
-        Ok(topology.with_ordering())
+        Ok(topology.with_ordering().with_projection())
     }
 
     /// Materializes the output of `parent` as a table in `store`. The node has the store's name.

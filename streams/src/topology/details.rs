@@ -52,6 +52,7 @@ pub(crate) struct NodeDetails {
     pub stores_rows: bool,
     /// Whether the node forwards changes only after its parents have handled the whole input.
     pub is_deferred: bool,
+    pub value_use: super::ValueUse,
 }
 
 impl NodeDetails {
@@ -68,6 +69,7 @@ impl NodeDetails {
             stores_rows: false,
             is_deferred: false,
             windowing: None,
+            value_use: super::ValueUse::default(),
         }
     }
 }

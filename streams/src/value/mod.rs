@@ -2,12 +2,19 @@
 //! buffer, and lists and maps are reference counted.
 
 pub(crate) mod decimal;
+mod fields;
 mod formats;
 pub(crate) mod integer;
+pub(crate) mod map;
+pub(crate) mod names;
 pub(crate) mod number;
+mod small_decimal;
 
 pub(crate) use decimal::Decimal;
+pub(crate) use fields::Fields;
+pub(crate) use map::MapTemplate;
 pub(crate) use number::NumberText;
+pub(crate) use small_decimal::SmallDecimal;
 
 use crate::{Type, json};
 use bytes::Bytes;
@@ -44,10 +51,19 @@ impl Value {
         Value::String(Str::copy(text))
     }
 
+    #[inline]
     pub fn list(elements: Vec<Value>) -> Value {
         Value::List(Arc::new(elements))
     }
 
+    /// Returns the field `name`, or `None` if it is absent or the value is not a map.
+    #[inline]
+    pub fn get(&self, name: &str) -> Option<&Value> {
+        let Value::Map(fields) = self else { return None };
+        map::get(fields, name)
+    }
+
+    #[inline]
     pub fn is_null(&self) -> bool {
         matches!(self, Value::Null)
     }
@@ -68,6 +84,7 @@ impl Value {
     }
 
     /// Returns whether both are the same list or map instance, which is immutable while shared.
+    #[inline]
     pub(crate) fn is_same_object(&self, other: &Value) -> bool {
         match (self, other) {
             (Value::List(a), Value::List(b)) => Arc::ptr_eq(a, b),
@@ -77,6 +94,7 @@ impl Value {
     }
 
     /// Returns the string if it is plain, untagged text.
+    #[inline]
     pub(crate) fn as_text(&self) -> Option<&Str> {
         match self {
             Value::String(text) if text.kind() == TextKind::Text => Some(text),
@@ -85,6 +103,7 @@ impl Value {
     }
 
     /// Returns the value for arithmetic, converting a [`NumberText`] to the nearest double.
+    #[inline]
     pub(crate) fn operand(&self) -> Cow<'_, Value> {
         match self {
             Value::String(text) if text.kind() == TextKind::Number => {
@@ -143,23 +162,22 @@ impl Value {
     pub(crate) fn replaced(&self, change: &dyn Fn(&Value) -> Option<Value>) -> Option<Value> {
         match self {
             Value::List(elements) => {
-                let changed: Vec<_> = elements.iter().map(|e| e.replaced(change)).collect();
-                changed.iter().any(Option::is_some).then(|| {
-                    let pairs = changed.into_iter().zip(elements.iter());
-                    Value::list(
-                        pairs.map(|(new, old)| new.unwrap_or_else(|| old.clone())).collect(),
-                    )
-                })
+                let mut changed = None;
+                for (i, element) in elements.iter().enumerate() {
+                    if let Some(new) = element.replaced(change) {
+                        changed.get_or_insert_with(|| elements.to_vec())[i] = new;
+                    }
+                }
+                changed.map(Value::list)
             }
             Value::Map(map) => {
-                let changed =
-                    map.iter().filter_map(|(k, v)| Some((k.clone(), v.replaced(change)?)));
-                let changed: Map = changed.collect();
-                (!changed.is_empty()).then(|| {
-                    let mut map = (**map).clone();
-                    map.extend(changed);
-                    Value::Map(Arc::new(map))
-                })
+                let mut changed = None;
+                for (name, field) in map.iter() {
+                    if let Some(new) = field.replaced(change) {
+                        changed.get_or_insert_with(|| Map::clone(map)).insert(name.clone(), new);
+                    }
+                }
+                changed.map(|map| Value::Map(Arc::new(map)))
             }
             leaf => change(leaf),
         }
@@ -168,6 +186,7 @@ impl Value {
     /// Compares with CEL semantics, where `int` and `double` compare by value.
     pub fn equals(&self, other: &Value) -> bool {
         match (self, other) {
+            (Value::Int(a), Value::Int(b)) => a == b,
             (Value::String(a), _) | (_, Value::String(a)) if a.kind() == TextKind::Number => {
                 number::order(self, other) == Some(Ordering::Equal)
             }
@@ -219,30 +238,35 @@ fn common_type<'a>(values: impl Iterator<Item = &'a Value>) -> Type {
 }
 
 impl From<bool> for Value {
+    #[inline]
     fn from(value: bool) -> Value {
         Value::Bool(value)
     }
 }
 
 impl From<i64> for Value {
+    #[inline]
     fn from(value: i64) -> Value {
         Value::Int(value)
     }
 }
 
 impl From<f64> for Value {
+    #[inline]
     fn from(value: f64) -> Value {
         Value::Double(value)
     }
 }
 
 impl From<&str> for Value {
+    #[inline]
     fn from(value: &str) -> Value {
         Value::text(value)
     }
 }
 
 impl From<String> for Value {
+    #[inline]
     fn from(value: String) -> Value {
         Value::String(Str::from(value))
     }

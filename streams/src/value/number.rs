@@ -4,7 +4,7 @@
 //! a valid JSON number.
 
 use super::decimal::{self, Decimal};
-use super::{Value, integer};
+use super::{SmallDecimal, Value, integer};
 use protocol::TextKind;
 use std::cmp::Ordering;
 
@@ -42,10 +42,11 @@ impl<'a> NumberText<'a> {
 
 /// Compares two numbers of any type. Returns `None` for other values and NaN.
 pub(crate) fn order(a: &Value, b: &Value) -> Option<Ordering> {
-    if (a.is_decimal() || b.is_decimal())
-        && let (Some(a), Some(b)) = (Decimal::of(a), Decimal::of(b))
-    {
-        return Some(a.cmp(&b));
+    if a.is_decimal() || b.is_decimal() {
+        let small = SmallDecimal::of(a).and_then(|a| a.order(SmallDecimal::of(b)?));
+        if let Some(order) = small.or_else(|| Some(Decimal::of(a)?.cmp(&Decimal::of(b)?))) {
+            return Some(order);
+        }
     }
     match (&*a.canonical(), &*b.canonical()) {
         (Value::Int(a), Value::Int(b)) => Some(a.cmp(b)),

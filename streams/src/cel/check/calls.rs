@@ -7,11 +7,11 @@ use crate::cel::budget::{all_bytes, own_bytes};
 use crate::cel::functions::{FUNCTIONS, Function, MACROS, Style};
 use crate::cel::op::Op;
 use crate::cel::param::Param;
+use crate::cel::pattern::Pattern;
 use crate::cel::show::show;
 use crate::cel::types::Type;
 use cel::common::ast::{CallExpr, Expr, IdedExpr, LiteralValue};
 use regex::{Regex, RegexBuilder};
-use std::borrow::Cow;
 
 /// Memory limit per compiled pattern.
 const MAX_PATTERN_BYTES: usize = 1024 * 1024;
@@ -48,7 +48,7 @@ impl Checker<'_> {
         let mut pattern = None;
         for (param, arg) in function.params.iter().zip(args) {
             if matches!(param, Param::Pattern | Param::Separator) {
-                pattern = Some(Box::new(self.pattern(arg, *param)?));
+                pattern = Some(Box::new(Pattern::new(self.pattern(arg, *param)?)));
                 continue;
             }
             let (op, ty) = self.check(arg)?;
@@ -67,7 +67,7 @@ impl Checker<'_> {
         self.has_times |= result.is_time();
         self.has_decimals |= result == Type::Decimal;
         let run = |args: Vec<Value>| {
-            let args: Vec<Cow<'_, Value>> = args.into_iter().map(Cow::Owned).collect();
+            let args: Vec<&Value> = args.iter().collect();
             (function.run)(&args, pattern.as_deref()).map_err(|e| self.problem(expr, e.to_string()))
         };
         if let [Op::Const(literal)] = ops.as_slice()

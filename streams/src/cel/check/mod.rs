@@ -14,10 +14,9 @@ use super::type_names::type_name;
 use super::types::Type;
 use super::{MAX_DEPTH, Problem, Scope, times};
 use crate::Value;
-use crate::value::integer;
+use crate::value::{integer, names};
 use cel::common::ast::{CallExpr, EntryExpr, Expr, IdedExpr, LiteralValue, MapExpr, SourceInfo};
 use optionals::{NO_OPTIONAL_ENTRIES, is_optional};
-use protocol::Str;
 
 type Checked = Result<(Op, Type), Problem>;
 
@@ -88,7 +87,7 @@ impl Checker<'_> {
                     let name = Op::Const(Value::text(&select.field));
                     return Ok((Op::OptionalIndex(Box::new((op, name))), result));
                 }
-                Ok((Op::Field(Box::new(op), Str::copy(&select.field)), result))
+                Ok((Op::Field(Box::new(op), names::own(&select.field)), result))
             }
             Expr::Call(call) => self.call(expr, call),
             Expr::List(list) if !list.optional_indices.is_empty() => {
@@ -448,7 +447,7 @@ impl Checker<'_> {
         };
         let (op, ty) = self.check(&select.operand)?;
         self.field_type(field, &select.operand, &ty, &select.field)?;
-        Ok((Op::Has(Box::new(op), Str::copy(&select.field)), Type::Bool))
+        Ok((Op::Has(Box::new(op), names::own(&select.field)), Type::Bool))
     }
 
     fn bind(&mut self, variable: &IdedExpr, value: &IdedExpr, body: &IdedExpr) -> Checked {

@@ -8,6 +8,8 @@ use std::borrow::Cow;
 /// The column limit of spreadsheets.
 pub(super) const MAX_CELLS: usize = 16_384;
 pub(super) const MAX_LINE_BYTES: usize = 16 * 1024 * 1024;
+const USUAL_BYTES: usize = 64;
+const USUAL_CELLS: usize = 16;
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// The syntax of a line.
@@ -30,7 +32,7 @@ impl Dialect {
     /// Splits a line into cells, ignoring a byte order mark and the line ending.
     pub(crate) fn split(self, line: &str) -> Result<Vec<Cow<'_, str>>, CsvError> {
         let mut rest = line.trim_start_matches(BYTE_ORDER_MARK).trim_end_matches(['\r', '\n']);
-        let mut cells = Vec::new();
+        let mut cells = Vec::with_capacity(USUAL_CELLS);
         for number in 1..=MAX_CELLS {
             let (cell, after) = self.cell(rest, number)?;
             cells.push(cell);
@@ -47,8 +49,9 @@ impl Dialect {
     fn cell(self, text: &str, number: usize) -> Result<(Cow<'_, str>, &str), CsvError> {
         let is_padding = |c| c == ' ' && c != self.separator;
         let Some(mut rest) = text.trim_start_matches(is_padding).strip_prefix('"') else {
-            let (cell, rest) = text.split_at(text.find(self.separator).unwrap_or(text.len()));
-            if cell.contains('\n') {
+            let end = text.find([self.separator, '\n']);
+            let (cell, rest) = text.split_at(end.unwrap_or(text.len()));
+            if rest.starts_with('\n') {
                 return Err(CsvError::SeveralLines);
             }
             return Ok((Cow::Borrowed(if self.trims { cell.trim() } else { cell }), rest));
@@ -70,7 +73,7 @@ impl Dialect {
         self,
         cells: impl IntoIterator<Item = &'a Value>,
     ) -> Result<String, CsvError> {
-        let mut line = String::new();
+        let (mut line, mut digits) = (String::with_capacity(USUAL_BYTES), itoa::Buffer::new());
         for (i, cell) in cells.into_iter().enumerate() {
             let text: Cow<'_, str> = match cell {
                 Value::Null => "".into(),
@@ -78,15 +81,16 @@ impl Dialect {
                     NumberText::of(cell).map_or(text.as_str(), NumberText::as_str).into()
                 }
                 Value::Double(double) => format!("{double:?}").into(),
-                Value::Bool(_) | Value::Int(_) => cell.to_string().into(),
+                Value::Bool(flag) => if *flag { "true" } else { "false" }.into(),
+                Value::Int(int) => digits.format(*int).into(),
                 other => return Err(CsvError::NotScalar(i + 1, other.type_of())),
             };
             if i > 0 {
                 line.push(self.separator);
             }
-            if text.contains([self.separator, '"', '\r', '\n', BYTE_ORDER_MARK])
-                || text.trim() != text
-            {
+            let is_plain_int =
+                matches!(cell, Value::Int(_)) && !matches!(self.separator, '-' | '0'..='9');
+            if !is_plain_int && self.needs_quotes(&text) {
                 line.extend(["\"", &text.replace('"', "\"\""), "\""]);
             } else {
                 line.push_str(&text);
@@ -96,6 +100,12 @@ impl Dialect {
             }
         }
         Ok(line)
+    }
+
+    fn needs_quotes(self, cell: &str) -> bool {
+        cell.contains(|c| c == self.separator || matches!(c, '"' | '\r' | '\n' | BYTE_ORDER_MARK))
+            || cell.starts_with(char::is_whitespace)
+            || cell.ends_with(char::is_whitespace)
     }
 }
 

@@ -8,13 +8,13 @@ mod line;
 pub(crate) use line::Dialect;
 
 use super::{Codec, FormatError};
+use crate::value::{MapTemplate, map};
 use crate::{SerdeError, Type, Value};
 use app_spec::CsvOptions;
 use bytes::Bytes;
 use line::{MAX_CELLS, MAX_LINE_BYTES};
 use protocol::Str;
 use std::borrow::Cow;
-use std::sync::Arc;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CsvError {
@@ -61,6 +61,8 @@ impl From<CsvError> for FormatError {
 pub(crate) struct Csv {
     dialect: Dialect,
     columns: Vec<Str>,
+    /// `None` if rows are lists.
+    template: Option<MapTemplate>,
     has_header: bool,
     is_file: bool,
 }
@@ -79,7 +81,8 @@ impl Csv {
             return Err(CsvError::HeaderWithoutColumns);
         }
         let dialect = Dialect { trims, ..Dialect::new(options.separator.as_deref())? };
-        Ok(Csv { dialect, columns, has_header, is_file: false })
+        let template = MapTemplate::new(&columns).filter(|_| !columns.is_empty());
+        Ok(Csv { dialect, columns, template, has_header, is_file: false })
     }
 
     /// Reads headers and empty rows as strings, which the caller passes to [`Csv::check_skipped`].
@@ -100,8 +103,12 @@ impl Csv {
 
     /// A header has most of the columns' names, in any order.
     fn is_header(&self, cells: &[Cow<'_, str>]) -> bool {
-        let named = self.columns.iter().filter(|name| cells.iter().any(|cell| is_name(cell, name)));
-        self.has_header && 2 * named.count() > self.columns.len()
+        if !self.has_header {
+            return false;
+        }
+        let cells: Vec<&str> = cells.iter().map(|cell| cell.trim()).collect();
+        let is_named = |name: &&Str| cells.iter().any(|cell| cell.eq_ignore_ascii_case(name));
+        2 * self.columns.iter().filter(is_named).count() > self.columns.len()
     }
 }
 
@@ -130,15 +137,13 @@ impl Codec for Csv {
             return Ok(Value::text(line));
         }
         let (values, columns) = (cells.iter().map(|cell| Value::text(cell)), self.columns.len());
-        if columns == 0 {
-            return Ok(Value::list(values.collect()));
-        }
+        let Some(template) = &self.template else { return Ok(Value::list(values.collect())) };
         // Spreadsheets export unused columns as empty cells.
         if !cells.get(columns..).is_some_and(are_empty) {
             let separator = self.dialect.separator;
             return Err(CsvError::Width { cells: cells.len(), columns, separator }.into());
         }
-        Ok(Value::Map(Arc::new(self.columns.iter().cloned().zip(values).collect())))
+        template.fill(values.map(Ok))
     }
 
     fn write(&self, value: &Value) -> Result<Bytes, FormatError> {
@@ -146,7 +151,7 @@ impl Codec for Csv {
             Value::List(cells) if self.columns.is_empty() => self.dialect.join(cells.iter()),
             Value::Map(fields) if !self.columns.is_empty() => {
                 let cell = |name: &Str| {
-                    fields.get(name).ok_or_else(|| CsvError::MissingField(name.clone()))
+                    map::get(fields, name).ok_or_else(|| CsvError::MissingField(name.clone()))
                 };
                 self.dialect.join(self.columns.iter().map(cell).collect::<Result<Vec<_>, _>>()?)
             }

@@ -1,105 +1,173 @@
-//! Fast path for JSON objects that repeat the same fields in the same order.
+//! Predicts the fields of a JSON object from an earlier one.
 //!
-//! Only the values are parsed. The previous record's map is reused if it is no longer shared.
+//! While the prediction holds, names are neither parsed nor sorted. Where it fails, the general
+//! parser continues from the same position.
 
-use super::{Numbers, Reader, names, read_shared};
-use crate::{Map, Value};
-use bytes::Bytes;
+use super::{Reader, Scanner};
+use crate::Map;
+use crate::value::{Fields, MapTemplate, map, names};
 use protocol::Str;
 use std::sync::Arc;
 
+const PLACES: usize = 64;
+/// Maximum length of an object without its values.
 const MAX_BYTES: usize = 2048;
-/// Number of misses before a new layout is learned.
+/// Number of consecutive misses after which a layout is replaced.
 const MISSES_TO_LEARN: u32 = 64;
 
-/// A reader with the same results as [`read_shared`].
+/// A cache of layouts, which is direct-mapped by an object's depth and first name.
 #[derive(Debug, Default)]
-pub(crate) struct LayoutReader {
-    layout: Option<Layout>,
-    misses: u32,
+pub(super) struct Layouts(Vec<Place>);
+
+#[derive(Debug, Default)]
+struct Place {
+    layout: Option<Box<Layout>>,
+    misses_left: u32,
+}
+
+impl Layouts {
+    #[inline]
+    pub(super) fn place(object: &[u8], depth: u32) -> usize {
+        /// The multiplier of Fibonacci hashing.
+        const GOLDEN_RATIO: u32 = 0x9e37_79b9;
+        // A fifth byte could be part of a value.
+        let name = object.get(1..).and_then(<[u8]>::first_chunk).copied().unwrap_or_default();
+        let hash = (u32::from_le_bytes(name) ^ depth).wrapping_mul(GOLDEN_RATIO);
+        (hash >> (u32::BITS - PLACES.ilog2())) as usize
+    }
+
+    #[inline]
+    pub(super) fn take(&mut self, place: usize, wanted: &Fields) -> Option<Box<Layout>> {
+        self.0.get_mut(place)?.layout.take_if(|layout| layout.wanted.is_same(wanted))
+    }
+
+    #[inline]
+    pub(super) fn put_back(&mut self, place: usize, layout: Box<Layout>, was_hit: bool) {
+        let place = &mut self.0[place];
+        place.layout = Some(layout);
+        if was_hit {
+            place.misses_left = MISSES_TO_LEARN;
+        }
+    }
+
+    pub(super) fn record_miss(&mut self, place: usize, object: Scanner<'_>, wanted: &Fields) {
+        self.0.resize_with(PLACES, Place::default);
+        let place = &mut self.0[place];
+        place.misses_left = place.misses_left.saturating_sub(1);
+        if place.misses_left == 0 {
+            let layout = Layout::of(object, wanted).map(Box::new);
+            *place = Place { layout, misses_left: MISSES_TO_LEARN };
+        }
+    }
+
+    pub(super) fn drop_values(&mut self) {
+        let layouts = self.0.iter_mut().filter_map(|place| place.layout.as_mut());
+        layouts.for_each(|layout| layout.last = None);
+    }
 }
 
 /// The text of an object without its values.
 #[derive(Debug)]
-struct Layout {
-    /// The text before each value, and the position of its field in the map.
-    fields: Vec<(Box<[u8]>, usize)>,
-    end: Box<[u8]>,
-    map: Arc<Map>,
-    /// Scratch space for the current object's values, in map order.
-    values: Vec<Value>,
+pub(super) struct Layout {
+    wanted: Fields,
+    fields: Vec<Field>,
+    template: MapTemplate,
+    last: Option<Arc<Map>>,
 }
 
-impl LayoutReader {
-    pub(crate) fn read(
-        &mut self,
-        text: &Bytes,
-        numbers: Numbers,
-    ) -> Result<Value, serde_json::Error> {
-        if let Some(map) = self.layout.as_mut().and_then(|layout| layout.read(text, numbers)) {
-            return Ok(Value::Map(map));
-        }
-        let value = read_shared(text, numbers)?;
-        if self.misses == 0 {
-            self.layout = Layout::of(text, &value);
-        }
-        self.misses = (self.misses + 1) % MISSES_TO_LEARN;
-        Ok(value)
-    }
+#[derive(Debug)]
+struct Field {
+    /// The text between the previous value and this one.
+    before: Box<[u8]>,
+    name: Str,
+    /// `None` for a field that is skipped.
+    wanted: Option<Fields>,
+    /// The position in the map.
+    position: usize,
+}
 
-    /// Drops the last values, which keep the buffer of their record in memory.
-    pub(crate) fn drop_values(&mut self) {
-        if let Some(Layout { map, values, .. }) = &mut self.layout {
-            Arc::make_mut(map).values_mut().chain(values).for_each(|value| *value = Value::Null);
-        }
-    }
+/// The fields that were read as predicted.
+pub(super) enum Matched {
+    Whole(Arc<Map>),
+    Part(Map),
 }
 
 impl Layout {
-    /// Derives a layout from `text` and its parsed `value`, which must be a non-empty object
-    /// without duplicate names.
-    fn of(text: &Bytes, value: &Value) -> Option<Layout> {
-        let Value::Map(map) = value else { return None };
-        let mut reader = Reader { text, at: 0, depth: 1, numbers: Numbers::Plain };
-        let (mut fields, mut from, mut bytes) = (Vec::new(), 0, 0);
-        // A field follows the opening brace or a comma, and its value follows a colon.
-        while reader.next()? != b'}' {
-            reader.at += 1;
-            reader.next().filter(|next| *next == b'"')?;
-            let name = reader.string()?;
-            reader.next()?;
-            reader.at += 1;
-            reader.next()?;
-            bytes += reader.at - from;
-            let before = text.get(from..reader.at).filter(|_| bytes <= MAX_BYTES)?;
-            fields.push((before.into(), map.keys().take(MAX_BYTES).position(|key| *key == name)?));
-            reader.value()?;
-            from = reader.at;
+    /// Returns `None` for an object that is empty, too large or repeats a wanted name.
+    #[cold]
+    fn of(mut object: Scanner<'_>, wanted: &Fields) -> Option<Layout> {
+        let (mut fields, mut from, mut room) = (Vec::new(), object.rest, MAX_BYTES);
+        while object.has_element(fields.is_empty(), b'}')? {
+            let name = object.name()?;
+            object.peek()?;
+            let (before, wanted) = (object.since(from), wanted.within(&name).cloned());
+            room = room.checked_sub(before.len())?;
+            fields.push(Field {
+                before: before.into(),
+                name: names::own(&name),
+                wanted,
+                position: 0,
+            });
+            object.skip_value(0)?;
+            from = object.rest;
         }
-        let end = text.get(from..).filter(|end| bytes + end.len() <= MAX_BYTES)?.into();
-        let own = |name: &Str| names::shared(name.as_bytes()).unwrap_or_else(|| Str::copy(name));
-        (fields.len() == map.len()).then(|| Layout {
+        let kept: Vec<_> = fields.iter_mut().filter(|field| field.wanted.is_some()).collect();
+        let template = MapTemplate::new(&kept.iter().map(|field| &field.name).collect::<Vec<_>>())?;
+        kept.into_iter().zip(template.positions()).for_each(|(field, at)| field.position = *at);
+        (!fields.is_empty()).then(|| Layout {
+            wanted: wanted.clone(),
             fields,
-            end,
-            map: Arc::new(map.keys().map(|name| (own(name), Value::Null)).collect()),
-            values: vec![Value::Null; map.len()],
+            template,
+            last: None,
         })
     }
 
-    /// `None` for a text of another layout, or one that is not JSON.
-    fn read(&mut self, text: &Bytes, numbers: Numbers) -> Option<Arc<Map>> {
-        let mut reader = Reader { text, at: 0, depth: 1, numbers };
-        for (before, position) in &self.fields {
-            text.get(reader.at..).filter(|rest| rest.starts_with(before))?;
-            reader.at += before.len();
-            *self.values.get_mut(*position)? = reader.value()?;
+    /// Reads an object for as long as it has this layout. Returns `None` if it is not JSON.
+    #[inline]
+    pub(super) fn read(&mut self, reader: &mut Reader<'_>, depth: u32) -> Option<Matched> {
+        let unshared = self.last.take().filter(|last| Arc::strong_count(last) == 1);
+        let mut shared = unshared.unwrap_or_else(|| Arc::new(self.template.nulls()));
+        let part = map::with_slots(Arc::make_mut(&mut shared), |mut slots| {
+            let mut count = 0;
+            for field in &self.fields {
+                if !starts_with(reader.scanner.rest, &field.before) {
+                    break;
+                }
+                reader.scanner.advance(field.before.len())?;
+                match &field.wanted {
+                    Some(wanted) => reader.value_into(slots.at(field.position)?, wanted, depth)?,
+                    None => reader.scanner.skip_value(depth)?,
+                }
+                count += 1;
+            }
+            if count == self.fields.len() && reader.scanner.peek()? == b'}' {
+                return reader.scanner.advance(1).map(|()| None);
+            }
+            let mut part = Map::new();
+            for field in self.fields.iter().take(count).filter(|field| field.wanted.is_some()) {
+                part.insert(field.name.clone(), std::mem::take(slots.at(field.position)?));
+            }
+            Some(Some(part))
+        })?;
+        // After a miss, the values have been moved out.
+        if reader.reuses_maps || part.is_some() {
+            self.last = Some(shared.clone());
         }
-        text.get(reader.at..).filter(|rest| **rest == *self.end)?;
-        for (old, new) in Arc::make_mut(&mut self.map).values_mut().zip(&mut self.values) {
-            std::mem::swap(old, new);
-        }
-        Some(self.map.clone())
+        Some(part.map_or(Matched::Whole(shared), Matched::Part))
     }
+}
+
+/// Like `text.starts_with(prefix)`, without a call to `memcmp` for the usual lengths.
+#[inline]
+fn starts_with(text: &[u8], prefix: &[u8]) -> bool {
+    fn same_ends<const N: usize>(a: &[u8], b: &[u8]) -> bool {
+        a.first_chunk::<N>() == b.first_chunk() && a.last_chunk::<N>() == b.last_chunk()
+    }
+    text.get(..prefix.len()).is_some_and(|start| match prefix.len() {
+        4..8 => same_ends::<4>(start, prefix),
+        8..=16 => same_ends::<8>(start, prefix),
+        _ => start == prefix,
+    })
 }
 
 #[cfg(test)]

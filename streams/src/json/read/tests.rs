@@ -1,5 +1,6 @@
 use super::*;
-use crate::json::write;
+use crate::json::scanner::any_number;
+use crate::json::{end_of_plain_text, write};
 
 #[test]
 fn integers_of_any_length_round_trip() {
@@ -51,6 +52,21 @@ fn exact_numbers_keep_their_text_and_plain_ones_are_the_nearest_double() {
 }
 
 #[test]
+fn short_numbers_match_the_general_parser() {
+    let mut rng = fastrand::Rng::with_seed(1);
+    for _ in 0..30_000 {
+        let mut text = (rng.i64(..) >> rng.u32(..80).min(63)).to_string();
+        let places = rng.usize(..18) >> rng.u32(..4);
+        text.extend((places > 0).then_some('.'));
+        text.extend((0..places).map(|_| if rng.bool() { '0' } else { rng.digit(10) }));
+        let padded = format!("{text}{}", " ".repeat(rng.usize(..9))).into();
+        for numbers in [Numbers::Plain, Numbers::Exact] {
+            assert_eq!(read_shared(&padded, numbers).ok(), any_number(&text, numbers), "{text}");
+        }
+    }
+}
+
+#[test]
 fn matches_serde_json() {
     use proptest::{prelude::*, test_runner::RngSeed};
     let pieces = r#"{ } [ ] , : "a" "\u017e\n" "ž" 1 -2.5 0 01 1. - true null fals " \ "\ "\ud800" {"b": + 1e5 "a-long-text-ž 999999999999999999.5 123456789012345678e1"#;
@@ -63,9 +79,9 @@ fn matches_serde_json() {
     runner
         .run(&prop::collection::vec(prop::sample::select(pieces), 0..9), |pieces| {
             let text = pieces.concat();
-            let ours =
-                Reader { text: &text.clone().into(), at: 0, depth: 0, numbers: Numbers::Plain }
-                    .document();
+            let (bytes, layouts) = (text.clone().into(), &mut Layouts::default());
+            let scanner = Scanner::new(&bytes, Numbers::Plain);
+            let ours = Reader { scanner, layouts, reuses_maps: false }.document(&Fields::All);
             let theirs = serde_json::from_str::<Value>(&text).ok();
             prop_assert_eq!(ours, theirs, "{}", text);
             Ok(())

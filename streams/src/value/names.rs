@@ -12,7 +12,7 @@ static NAMES: [OnceLock<Box<str>>; 2048] = [const { OnceLock::new() }; 2048];
 
 /// Interns a name. Returns `None` if it is too long, is not UTF-8, or its slot is taken.
 #[inline]
-pub(super) fn shared(name: &[u8]) -> Option<Str> {
+pub(crate) fn shared(name: &[u8]) -> Option<Str> {
     if name.len() > MAX_NAME_BYTES {
         return None;
     }
@@ -26,6 +26,11 @@ pub(super) fn shared(name: &[u8]) -> Option<Str> {
         }
     };
     (known.as_bytes() == name).then(|| Str::from_static(known))
+}
+
+/// Returns the interned name, or else a copy.
+pub(crate) fn own(name: &str) -> Str {
+    shared(name.as_bytes()).unwrap_or_else(|| Str::copy(name))
 }
 
 #[cfg(test)]
