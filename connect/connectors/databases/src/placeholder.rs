@@ -47,10 +47,6 @@ impl Placeholder {
 
     /// Returns whether `value` is one of the forms, or an array with one as its only item.
     pub fn matches(&self, value: &Value) -> bool {
-        // A variable-scale decimal.
-        if let Value::Struct(decimal) = value {
-            return matches!(decimal.values(), [Value::Int32(0), unscaled] if *unscaled == self.bytes);
-        }
         let Value::Array(items) = value else {
             return [&self.text, &self.bytes, &self.uuid, &self.map, &self.json].contains(&value);
         };

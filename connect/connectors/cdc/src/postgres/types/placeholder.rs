@@ -1,6 +1,6 @@
 //! Selects the placeholder for a type's unchanged TOAST values.
 
-use connect_api::{Struct, Value};
+use connect_api::Value;
 use connect_databases::placeholder::Placeholder;
 
 use super::Decoder;
@@ -10,18 +10,6 @@ use crate::mapping::{Binary, Decimal};
 impl Decoder {
     /// Returns the placeholder for an unsent value, or null if the type cannot represent it.
     pub(in crate::postgres) fn placeholder(&self, forms: &Placeholder) -> Value {
-        match self {
-            Decoder::Decimal(Decimal::Scaled(_)) => forms.bytes.clone(),
-            Decoder::Decimal(Decimal::Variable(schema)) => {
-                let values = vec![Value::Int32(0), forms.bytes.clone()];
-                Struct::new(schema.clone(), values).map_or(Value::Null, Value::Struct)
-            }
-            _ => self.item_placeholder(forms),
-        }
-    }
-
-    /// Excludes decimals, because those in a large array may have too few digits for the bytes.
-    fn item_placeholder(&self, forms: &Placeholder) -> Value {
         match self {
             Decoder::Uuid => forms.uuid.clone(),
             Decoder::HstoreJson => forms.json.clone(),
@@ -40,7 +28,7 @@ impl Decoder {
             | Decoder::ZonedTimestamp(_)
             | Decoder::ZonedTime
             | Decoder::IntervalText => forms.text.clone(),
-            Decoder::Array(items) => match items.item_placeholder(forms) {
+            Decoder::Array(items) => match items.placeholder(forms) {
                 Value::Null => forms.array(&items.sample().unwrap_or_default()),
                 item => Value::Array(vec![item]),
             },
@@ -62,23 +50,9 @@ impl Decoder {
 
 #[cfg(test)]
 mod tests {
-    use connect_api::{Schema, SchemaBuilder};
     use connect_databases::placeholder::DEFAULT;
 
     use super::*;
-
-    #[test]
-    fn decimal_placeholders_are_recognized() {
-        let forms = Placeholder::new(DEFAULT.as_bytes());
-        let variable = SchemaBuilder::structure()
-            .field("scale", Schema::int32())
-            .field("value", Schema::bytes());
-        for decimal in [Decimal::Scaled(2), Decimal::Variable(variable.build())] {
-            assert!(!forms.matches(&decimal.value("1").unwrap()));
-            let placeholder = Decoder::Decimal(decimal).placeholder(&forms);
-            assert!(forms.matches(&placeholder));
-        }
-    }
 
     #[test]
     fn placeholders_match_debezium() {
