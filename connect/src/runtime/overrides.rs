@@ -43,10 +43,16 @@ pub fn patient_producer() -> ProducerConfig {
 /// # Errors
 /// If any connector override is invalid.
 pub fn producer(worker: &Config, connector: &Config) -> Result<ProducerConfig, Vec<ConfigProblem>> {
-    let mut config = ProducerConfig { batch_size_bytes: BATCH_BYTES, ..patient_producer() };
-    pass_over(worker, "producer.", |key, value| set_producer(&mut config, key, value));
-    apply(connector, PRODUCER_OVERRIDE, |key, value| set_producer(&mut config, key, value))?;
-    Ok(config)
+    let with_overrides = |mut config: ProducerConfig| {
+        pass_over(worker, "producer.", |key, value| set_producer(&mut config, key, value));
+        apply(connector, PRODUCER_OVERRIDE, |key, value| set_producer(&mut config, key, value))?;
+        Ok::<_, Vec<ConfigProblem>>(config)
+    };
+    let defaults = patient_producer();
+    let config =
+        with_overrides(ProducerConfig { batch_size_bytes: BATCH_BYTES, ..defaults.clone() })?;
+    // A task's unacknowledged records may not fill large batches, so each would linger in full.
+    if config.linger_ms > defaults.linger_ms { with_overrides(defaults) } else { Ok(config) }
 }
 
 /// Reports disallowed overrides or, if there are none, invalid security overrides.
