@@ -131,7 +131,7 @@ impl Format {
         Format::from(Serde::for_type(ty)).with_exact_numbers()
     }
 
-    pub(crate) fn numbers(&self) -> &Decoding {
+    pub(crate) fn decoding(&self) -> &Decoding {
         &self.1
     }
 
