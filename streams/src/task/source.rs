@@ -53,7 +53,7 @@ impl Source {
                 return change::read(format, bytes).map_err(|e| e.to_string());
             }
             Some(text) if self.has_json() => {
-                let value = self.json.borrow_mut().read(text, format.numbers());
+                let value = self.json.borrow_mut().read(text, format.decoding());
                 value.map_err(|e| SerdeError::Json(e.to_string()).to_string())?
             }
             bytes => format.read(bytes.as_ref()).map_err(|e| e.to_string())?,
