@@ -7,6 +7,14 @@ fn config(pairs: &[(&str, &str)]) -> Config {
 }
 
 #[test]
+fn long_linger_keeps_small_batches() {
+    for (linger_ms, bytes) in [("0", BATCH_BYTES), ("1000", 16 * 1024)] {
+        let connector = config(&[("producer.override.linger.ms", linger_ms)]);
+        assert_eq!(producer(&Config::new(), &connector).unwrap().batch_size_bytes, bytes);
+    }
+}
+
+#[test]
 fn the_connector_overrides_the_worker() {
     let worker = config(&[("producer.linger.ms", "7"), ("producer.batch.size", "9")]);
     let connector = config(&[
