@@ -20,8 +20,8 @@ use super::leader_hint::{self, Hints};
 use crate::connection::{Reply, encode};
 use crate::context::Broker;
 use crate::partition::{
-    Accepted, CommitOutcome, CommitWait, HostedTopic, PartitionsView, Produce, Refusal,
-    Verification,
+    Accepted, CommitOutcome, CommitWait, HostedTopic, PartitionsView, PendingCommit, Produce,
+    Refusal, Verification,
 };
 use crate::session::{CloseReason, RequestContext};
 
@@ -56,13 +56,14 @@ fn append(
     shown: &[Result<Option<Verification>, ErrorCode>],
 ) -> Result<Reply, CloseReason> {
     let acks = request.acks;
-    let wait = (acks == -1).then(CommitWait::new);
+    let wait = (acks == -1).then(CommitWait::deferred);
     let mut append = Append {
         broker,
         view: broker.partitions.view(),
         version: ctx.api_version,
         now_ms: broker.clock.now_ms(),
         wait: wait.as_ref(),
+        commit: PendingCommit::default(),
         valid_acks: matches!(acks, -1..=1),
         failed: None,
         parts: 0,
@@ -73,6 +74,7 @@ fn append(
         request.topic_data.iter().map(|topic| append.topic(topic)).collect();
     let denied = refused.iter().find_map(|topic| topic.partition_responses.first());
     let failed = append.failed.or(denied.map(|partition| ErrorCode(partition.error_code)));
+    let commit = append.commit;
     responses.extend(refused);
     let answer = Answer { ctx, response: ProduceResponse { responses, ..Default::default() } };
     let Some(wait) = wait else {
@@ -89,6 +91,8 @@ fn append(
     let timeout_ms = u64::try_from(request.timeout_ms).unwrap_or(0).min(MAX_TIMEOUT_MS);
     let broker = Arc::clone(broker);
     Ok(Reply::Later(Box::pin(async move {
+        // The connection polls a group of requests together.
+        drop(commit);
         let mut outcome = wait.ended_within(Duration::from_millis(timeout_ms)).await;
         if outcome.all().is_err() && !answer.awaits_followers(&broker, &outcome) {
             let rest_ms = MIN_FLUSH_TIMEOUT_MS.saturating_sub(timeout_ms);
@@ -186,6 +190,7 @@ struct Append<'a> {
     version: i16,
     now_ms: i64,
     wait: Option<&'a Arc<CommitWait>>,
+    commit: PendingCommit,
     valid_acks: bool,
     /// The first failure, for acks=0.
     failed: Option<ErrorCode>,
@@ -220,6 +225,9 @@ impl Append<'_> {
                     |partition| {
                         let records = data.records.as_ref();
                         let wait = self.wait.map(|wait| (wait, part));
+                        if wait.is_some() {
+                            self.commit.add(partition);
+                        }
                         partition.append(records, self.produce(part)?, wait, self.now_ms)
                     },
                 )

@@ -7,13 +7,13 @@
 //!
 //! | | produce, one batch, `log.flush.before.ack=false` | the same, flushed before the answer | fetch at the tail | fetch of cold data |
 //! |---|---|---|---|---|
-//! | system calls | `epoll_wait`, `recvfrom`, `pwritev`, `writev` | + `futex`, `fdatasync`, `eventfd` write, shared by all that wait | `epoll_wait`, `recvfrom`, `writev` | + a few `preadv2` of index and headers, `sendfile` |
+//! | system calls | `epoll_wait`, `recvfrom`, `pwritev`, `sendmsg` | + `futex`, `fdatasync`, `eventfd` write, shared by all that wait | `epoll_wait`, `recvfrom`, `sendmsg` | + a few `preadv2` of index and headers, `sendfile` |
 //! | task switches | none: one wake-up by the poller | + one to the flusher's thread and back | none | none, but for pages that are not in memory |
 //! | locks | partitions' view and topic settings (shared), partition, segment's index | + the flusher's queue, the partition again | view, partition | + the index |
 //! | copies of records | socket to buffer, buffer to page cache; below 4 KiB once more into the hot tail | the same | buffer to socket | page cache to socket |
 //! | boxed futures | none | one | one if it must wait | none |
 //!
-//! Pipelined requests that arrive together share `recvfrom` and `writev`.
+//! Pipelined requests that arrive together share `recvfrom` and `sendmsg`.
 //!
 //! Requests are handled one at a time and answered in order, as in Kafka, except that produce
 //! requests may overlap while they wait for the disk or the replicas: the log already fixed their
@@ -24,7 +24,8 @@
 //! | [`task`] | the steps: handle, write, read |
 //! | [`frames`], [`input`], [`budget`] | framing with bounded memory |
 //! | [`reply`], [`replies`] | replies and their ordering |
-//! | [`output`], [`encrypted`] | writes segments: by `writev` and `sendfile`, or through TLS |
+//! | [`pipeline`] | commits the requests of a saturated producer in groups |
+//! | [`output`], [`encrypted`] | writes segments: by `sendmsg` and `sendfile`, or through TLS |
 //! | [`deadlines`] | client timeouts |
 //! | [`newcomers`] | limits the number of unauthenticated connections |
 //!
@@ -39,6 +40,7 @@ mod frames;
 mod input;
 pub(crate) mod newcomers;
 mod output;
+mod pipeline;
 mod replies;
 mod reply;
 mod task;

@@ -1,11 +1,13 @@
 //! [`Replies`]: pending responses in request order.
 
 use std::collections::VecDeque;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, Waker};
 
 use protocol::Segment;
+use tokio::time::Instant;
 
 use super::output::Output;
+use super::pipeline::Pipeline;
 use super::reply::{Reply, ReplyFuture};
 use crate::session::CloseReason;
 
@@ -29,12 +31,22 @@ pub(super) struct Replies {
     pending: VecDeque<Pending>,
     /// The bytes of those in `pending` that are ready.
     ready_bytes: usize,
+    /// The number of replies at the back of `pending` that have not been started.
+    queued: usize,
+    pub(super) pipeline: Pipeline,
+    /// When [`Replies::collect`] must be called to start them.
+    pub(super) delayed_until: Option<Instant>,
     pub(super) output: Output,
 }
 
 impl Replies {
     /// Queues the reply to the next request.
     pub(super) fn push(&mut self, reply: Reply) -> Result<(), CloseReason> {
+        if matches!(reply, Reply::Now(_) | Reply::Exclusive(_)) && self.queued > 0 {
+            // Only produce requests gain from waiting.
+            self.pipeline = Pipeline::default();
+            self.start()?;
+        }
         match reply {
             Reply::Now(segments) if self.pending.is_empty() => self.output.push(segments),
             Reply::Now(segments) => {
@@ -42,17 +54,53 @@ impl Replies {
                 self.pending.push_back(Pending::Ready(segments));
             }
             Reply::Nothing => {}
-            Reply::Later(future) => self.pending.push_back(Pending::Waiting(future)),
+            Reply::Later(future) => {
+                self.pending.push_back(Pending::Waiting(future));
+                self.queued += 1;
+            }
             Reply::Exclusive(future) => self.pending.push_back(Pending::Exclusive(future)),
             Reply::Close(reason) => return Err(reason),
         }
         Ok(())
     }
 
+    /// Starts the replies that are due and moves finished ones to the output.
+    pub(super) fn collect(&mut self, cx: &mut Context<'_>) -> Result<(), CloseReason> {
+        if self.pending.is_empty() {
+            return Ok(());
+        }
+        self.collect_started(cx)?;
+        let running = self.pending.len() - self.queued;
+        self.delayed_until = self.pipeline.delay(running, self.queued, Instant::now());
+        if self.queued > 0 && self.delayed_until.is_none() {
+            self.start()?;
+            // Nothing is queued now, so this recurses only once.
+            return self.collect(cx);
+        }
+        Ok(())
+    }
+
+    /// Polls each queued reply once. A reply needs a waker only when it reaches the head.
+    fn start(&mut self) -> Result<(), CloseReason> {
+        let first = self.pending.len() - std::mem::take(&mut self.queued);
+        let cx = &mut Context::from_waker(Waker::noop());
+        for reply in self.pending.range_mut(first..) {
+            if let Pending::Waiting(future) = reply
+                && let Poll::Ready(segments) = future.as_mut().poll(cx)?
+            {
+                self.ready_bytes += segments.iter().map(Segment::len).sum::<usize>();
+                *reply = Pending::Ready(segments);
+            }
+        }
+        Ok(())
+    }
+
     /// Moves ready replies from the head of the queue to the output. Only the head needs polling,
     /// because the flusher drives later replies.
-    pub(super) fn collect(&mut self, cx: &mut Context<'_>) -> Result<(), CloseReason> {
-        while let Some(head) = self.pending.front_mut() {
+    fn collect_started(&mut self, cx: &mut Context<'_>) -> Result<(), CloseReason> {
+        while self.pending.len() > self.queued
+            && let Some(head) = self.pending.front_mut()
+        {
             let segments = match head {
                 Pending::Ready(segments) => {
                     self.ready_bytes -= segments.iter().map(Segment::len).sum::<usize>();

@@ -30,7 +30,8 @@ pub(crate) enum Reply {
     Now(Vec<Segment>),
     /// No response (produce with acks=0).
     Nothing,
-    /// A deferred response. Later requests may be handled concurrently.
+    /// A deferred response. Later requests may be handled concurrently. The first poll starts the
+    /// work, and [`super::pipeline`] may delay it.
     Later(ReplyFuture),
     /// A deferred response that blocks later requests.
     Exclusive(ReplyFuture),

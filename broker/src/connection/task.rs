@@ -70,6 +70,7 @@ impl<'a, S: Service> Connection<'a, S> {
     pub(super) fn poll_work(&mut self, cx: &mut Context<'_>) -> Poll<Result<Instant, CloseReason>> {
         loop {
             ready!(self.poll_frames(cx))?;
+            self.replies.pipeline.is_receiving = self.input.frames.buffered() > 0;
             self.replies.collect(cx)?;
             let unwritten = self.replies.output.unwritten();
             _ = self.replies.output.poll_write(cx, &mut self.stream)?;
@@ -187,7 +188,8 @@ impl<'a, S: Service> Connection<'a, S> {
         } else if self.input.frames.is_busy() {
             self.keeps_buffer_until.get_or_insert(now + KEEPS_BUFFER);
         }
-        Ok([self.paused_until, self.keeps_buffer_until].into_iter().flatten().fold(next, Ord::min))
+        let timers = [self.paused_until, self.keeps_buffer_until, self.replies.delayed_until];
+        Ok(timers.into_iter().flatten().fold(next, Ord::min))
     }
 
     /// Writes without blocking, so that the client gets the responses preceding a bad frame.

@@ -46,6 +46,13 @@ impl Service for Script {
         match frame.first() {
             Some(b'l') => Reply::Later(waits(frame)),
             Some(b'x') => Reply::Exclusive(waits(frame)),
+            Some(b'o') => {
+                let gate = Arc::clone(&self.gate);
+                Reply::Later(Box::pin(async move {
+                    gate.notify_waiters();
+                    Ok(framed(&frame))
+                }))
+            }
             Some(b'0') => Reply::Nothing,
             Some(b'f') => {
                 let file = self.file.clone().expect("this test has a file");
@@ -133,6 +140,24 @@ async fn replies_preserve_request_order() {
     gate.notify_one();
     assert_eq!(receive(&mut client).await, b"xclusive");
     assert_eq!(receive(&mut client).await, b"end");
+}
+
+/// A partition that cannot commit must not block later requests to other partitions.
+#[tokio::test]
+async fn delayed_request_starts_behind_stalled_ones() {
+    let script = Script::default();
+    let calls = Arc::clone(&script.calls);
+    let (mut client, _server) = connect(script).await;
+    let requests = ["l1", "l2", "l3", "l4", "l5", "opens the gate"];
+    for (handled, text) in requests.iter().enumerate() {
+        while calls.load(Ordering::Relaxed) < handled {
+            tokio::task::yield_now().await;
+        }
+        send(&mut client, text.as_bytes()).await;
+    }
+    for text in requests {
+        assert_eq!(receive(&mut client).await, text.as_bytes());
+    }
 }
 
 #[tokio::test]

@@ -69,13 +69,17 @@ impl Partition {
 
 impl FlushTarget for Partition {
     fn flush(&self) -> Result<(), DiskError> {
-        self.flush_queued.store(false, Ordering::Release);
         let (plan, home) = {
             let mut inner = self.inner.lock();
+            // Clear these under the lock, so that an append that this flush covers needs no other.
+            self.flush_queued.store(false, Ordering::Release);
+            inner.deferred.flush = false;
+            inner.running_flushes += 1;
             (inner.replica.log_mut().plan_flush(), self.home())
         };
         let mut result = plan.run();
         let mut inner = self.inner.lock();
+        inner.running_flushes -= 1;
         let has_moved = !Arc::ptr_eq(&home, &self.home());
         if has_moved {
             // The log has moved, and everything planned is durable on the new disk.

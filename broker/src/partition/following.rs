@@ -38,14 +38,14 @@ impl Partition {
     pub(crate) fn next_fetch(self: &Arc<Self>, wait: &Arc<FetchWait>) -> NextFetch {
         let mut inner = self.inner.lock();
         let next = inner.replica.next_fetch();
-        let flush = next == NextFetch::AfterFlush;
-        if flush {
+        if next == NextFetch::AfterFlush {
             inner.waiters.add_fetch(wait, News::Flushed);
+            // A running flush usually suffices. If not, the caller returns here when it ends.
+            if inner.running_flushes == 0 {
+                self.request_flush();
+            }
         }
         drop(inner);
-        if flush {
-            self.request_flush();
-        }
         if self.takes_writes() { next } else { NextFetch::None }
     }
 

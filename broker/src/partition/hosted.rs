@@ -12,6 +12,7 @@ use storage::log::{AppendError, Appended};
 use storage::producers::{Producers, SequenceCheck, Verification};
 use tokio::sync::Notify;
 
+use super::commit::Deferred;
 use super::directories::Directory;
 use super::flush::Unflushed;
 use super::moves::Move;
@@ -57,6 +58,8 @@ pub(super) struct Inner {
     /// Whether there were appends since the last cleanup. Idle partitions release memory.
     pub(super) touched: bool,
     pub(super) unflushed: Unflushed,
+    pub(super) deferred: Deferred,
+    pub(super) running_flushes: u32,
     /// The log is being copied to another directory.
     pub(super) moving: Option<Arc<Move>>,
     /// Whether the current disk error has been logged.
@@ -120,6 +123,8 @@ impl Partition {
                 waiters: Waiters::default(),
                 touched: true,
                 unflushed: Unflushed::default(),
+                deferred: Deferred::default(),
+                running_flushes: 0,
                 moving: None,
                 reported: false,
             }),
@@ -230,7 +235,8 @@ impl Partition {
             Err(refusal) => return Err(Refusal { log_start_offset, ..refusal }),
         }
         let append_time_ms = (timestamp_type == TimestampType::LogAppendTime).then_some(now_ms);
-        let (appended, changed) = match inner_mut.replica.append(batch, append_time_ms, now_ms) {
+        let (appended, mut changed) = match inner_mut.replica.append(batch, append_time_ms, now_ms)
+        {
             Ok(appended) => appended,
             Err(error) => {
                 if let AppendError::Disk(error) = &error {
@@ -239,8 +245,12 @@ impl Partition {
                 return Err(append_refusal(&error, log_start_offset));
             }
         };
+        let mut flush = self.is_flush_due(&inner_mut.replica);
+        if wait.is_some_and(|(wait, _)| wait.is_deferred()) {
+            inner_mut.deferred.flush |= std::mem::take(&mut flush);
+            inner_mut.deferred.replication |= std::mem::take(&mut changed.grown);
+        }
         let wakeups = inner_mut.appended(&appended, changed, wait);
-        let flush = self.is_flush_due(&inner_mut.replica);
         drop(inner);
         self.traffic.appended(batch.bytes().len());
         wakeups.wake();

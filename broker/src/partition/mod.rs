@@ -5,6 +5,7 @@
 //! | [`validate`] | validation of produced batches |
 //! | [`hosted`] | [`Partition`]: a replica and its waiters under one short lock |
 //! | [`flush`] | group commit |
+//! | [`commit`] | [`PendingCommit`]: one flush and replica fetch for several requests |
 //! | [`following`] | follower appends, truncation and ISR changes |
 //! | [`transactions`] | markers and coordinators' transactional writes |
 //! | [`read`] | fetch, search by time, DeleteRecords |
@@ -24,6 +25,7 @@
 //! it. With `log.flush.before.ack` it must also be flushed, so consumed records survive a power
 //! failure.
 
+mod commit;
 mod compaction;
 mod directories;
 mod flush;
@@ -42,6 +44,7 @@ mod validate;
 mod waiters;
 mod withdrawals;
 
+pub(crate) use commit::PendingCommit;
 pub(crate) use compaction::Compactor;
 pub(crate) use directories::{ClosedDirectory, Directories, Directory, Notes, NotesError};
 pub(crate) use following::{PartitionProposal, TruncateError};

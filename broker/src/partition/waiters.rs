@@ -20,6 +20,7 @@ pub(crate) struct CommitWait {
     remaining: AtomicUsize,
     waker: AtomicWaker,
     parts: Mutex<Parts>,
+    is_deferred: bool,
 }
 
 /// The results so far of a produce request's partitions.
@@ -33,6 +34,16 @@ struct Parts {
 impl CommitWait {
     pub(crate) fn new() -> Arc<Self> {
         Arc::default()
+    }
+
+    /// Creates a wait whose appends neither request a flush nor wake followers. The caller must add
+    /// their partitions to a [`super::PendingCommit`].
+    pub(crate) fn deferred() -> Arc<Self> {
+        Arc::new(Self { is_deferred: true, ..Self::default() })
+    }
+
+    pub(super) fn is_deferred(&self) -> bool {
+        self.is_deferred
     }
 
     /// Returns the outcome if every partition has committed or failed, without waiting.
