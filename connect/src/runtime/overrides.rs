@@ -46,6 +46,10 @@ pub fn producer(worker: &Config, connector: &Config) -> Result<ProducerConfig, V
     let mut config = ProducerConfig { batch_size_bytes: BATCH_BYTES, ..patient_producer() };
     pass_over(worker, "producer.", |key, value| set_producer(&mut config, key, value));
     apply(connector, PRODUCER_OVERRIDE, |key, value| set_producer(&mut config, key, value))?;
+    // The default must not exceed a lowered `max.request.size`.
+    if config.batch_size_bytes == BATCH_BYTES {
+        config.batch_size_bytes = BATCH_BYTES.min(config.max_request_bytes);
+    }
     Ok(config)
 }
 

@@ -86,7 +86,7 @@ impl Accumulator {
             one_at_a_time: !config.idempotent && config.max_in_flight == 1,
             gaps,
             compression: config.compression,
-            batch_size: config.batch_size_bytes.min(config.max_request_bytes),
+            batch_size: config.batch_size_bytes,
             linger: Duration::from_millis(config.linger_ms.into()),
             delivery_timeout: Duration::from_millis(config.delivery_timeout_ms.into()),
             max_request: config.max_request_bytes,
