@@ -45,14 +45,17 @@ pub fn patient_producer() -> ProducerConfig {
 pub fn producer(worker: &Config, connector: &Config) -> Result<ProducerConfig, Vec<ConfigProblem>> {
     let with_overrides = |mut config: ProducerConfig| {
         pass_over(worker, "producer.", |key, value| set_producer(&mut config, key, value));
-        apply(connector, PRODUCER_OVERRIDE, |key, value| set_producer(&mut config, key, value))?;
-        Ok::<_, Vec<ConfigProblem>>(config)
+        apply(connector, PRODUCER_OVERRIDE, |key, value| set_producer(&mut config, key, value))
+            .map(|()| config)
     };
     let defaults = patient_producer();
-    let config =
-        with_overrides(ProducerConfig { batch_size_bytes: BATCH_BYTES, ..defaults.clone() })?;
+    let config = with_overrides(defaults.clone())?;
     // A task's unacknowledged records may not fill large batches, so each would linger in full.
-    if config.linger_ms > defaults.linger_ms { with_overrides(defaults) } else { Ok(config) }
+    if config.linger_ms > defaults.linger_ms {
+        return Ok(config);
+    }
+    let batch_size_bytes = BATCH_BYTES.min(config.max_request_bytes);
+    with_overrides(ProducerConfig { batch_size_bytes, ..defaults })
 }
 
 /// Reports disallowed overrides or, if there are none, invalid security overrides.
