@@ -27,7 +27,7 @@ proptest! {
     }
 
     #[test]
-    fn ranges_exclude_their_end(start in 0..9, end in 0..9, partition in 0..9) {
+    fn ranges_exclude_their_end(start in 0..9_i32, end in 0..9, partition in 0..9) {
         for (text, expected) in [
             (format!("{start}-{end}"), (start..end).contains(&partition)),
             (format!("{start}-"), partition >= start),

@@ -174,7 +174,7 @@ impl Herder {
         if self.forwarded(request.with_body(&json!({ "offsets": offsets }))).await? {
             return Ok(());
         }
-        self.change_offsets(name, Some(offsets)).await
+        Box::pin(self.change_offsets(name, Some(offsets))).await
     }
 
     /// Resets all offsets. The connector must be STOPPED.
@@ -185,7 +185,7 @@ impl Herder {
         if self.forwarded(Request::new(Method::DELETE, connector_path(name, "/offsets"))).await? {
             return Ok(());
         }
-        self.change_offsets(name, None).await
+        Box::pin(self.change_offsets(name, None)).await
     }
 
     /// Writes `offsets` as the leader. `None` resets all offsets.

@@ -50,7 +50,7 @@ impl Origins {
                     && last.records.end == records.start
                     && last.topic.as_ref() == topic =>
             {
-                last.records.end = records.end
+                last.records.end = records.end;
             }
             _ => self.spans.push(Origin { batch: batch.clone(), records, topic: topic.cloned() }),
         }
