@@ -87,6 +87,8 @@ pub(super) struct PartitionQueue {
     waiting: VecDeque<Batch>,
     /// Sort keys of the in-flight batches.
     in_flight: Vec<(u64, i32)>,
+    /// The highest sort key of a written batch. Responses can arrive out of order.
+    newest_written: (u64, i32),
     /// Whether to send one batch at a time, after a failure or before an identity's first write.
     recovering: bool,
     not_before: Option<Instant>,
@@ -109,6 +111,7 @@ impl PartitionQueue {
             open: None,
             waiting: VecDeque::new(),
             in_flight: Vec::new(),
+            newest_written: (0, 0),
             recovering: false,
             not_before: None,
             identity: None,
@@ -325,10 +328,11 @@ impl PartitionQueue {
         }
     }
 
-    /// Resumes pipelining, unless an older batch is outstanding. That batch may need a retry, and
-    /// brokers deduplicate only the last five.
+    /// Resumes pipelining, unless an outstanding batch is older than a written one. It may need a
+    /// retry, and brokers deduplicate only the last five.
     fn note_written(&mut self, batch: &Batch) {
-        let is_older = |place: (u64, i32)| place < batch.place();
+        self.newest_written = self.newest_written.max(batch.place());
+        let is_older = |place: (u64, i32)| place < self.newest_written;
         self.recovering = self.in_flight.iter().any(|place| is_older(*place))
             || self.waiting.front().is_some_and(|first| is_older(first.place()));
     }

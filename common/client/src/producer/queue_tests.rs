@@ -51,6 +51,17 @@ fn nothing_overtakes_the_first_batch() {
     assert_eq!((sequence(&second), sequence(&third)), (1, 2));
 }
 
+#[test]
+fn overtaken_batch_stays_in_the_deduplication_window() {
+    let mut f = fixture(10);
+    let (first, second, third) = (f.take(), f.take(), f.take());
+    f.take_answer(third, written());
+    f.take_answer(first, written());
+    let resumed_early = f.may_send();
+    f.take_answer(second, written());
+    assert_eq!((resumed_early, f.may_send()), (false, true));
+}
+
 impl Fixture {
     fn may_send(&self) -> bool {
         self.queue.ready_at(Duration::ZERO, self.now).is_some_and(|at| at <= self.now)
