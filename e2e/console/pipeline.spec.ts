@@ -64,7 +64,8 @@ test("explains each failure, and reports when the page is out of date", async ({
   const resources = [
     manifest("Connector", "archive", { connectRef: clusterRef, class: "FileStreamSink", config }),
     manifest("StreamsApp", "strict", { ...app, processing: { errors: { deserialization: "stop" } } }),
-    manifest("StreamsApp", "lenient", app),
+    // A worker publishes its counters when it commits.
+    manifest("StreamsApp", "lenient", { ...app, processing: { commitIntervalMs: 100 } }),
     manifest("Topic", "misspelt", { clusterRef, partitons: 3 }),
   ];
   servers.write("broken/more.yaml", resources.join(""));
