@@ -26,7 +26,7 @@ impl Footprint {
         footprint.add(value, 0).then_some(footprint)
     }
 
-    /// Returns whether nobody can tell if the value is serialized later.
+    /// Returns whether serializing the value later has no observable effect.
     pub(super) fn can_defer(self, max_text_bytes: usize) -> bool {
         self.round_trips && self.bytes * MAX_ESCAPE_BYTES <= max_text_bytes
     }
