@@ -3,14 +3,14 @@
 #   load.sh BINARY CARGO_ARGUMENT...    prints the image's name on standard output
 # Where no registry can be reached, the image is the given binary on a base made from this system's own
 # packages (so that its glibc is the one that the binary was linked with); elsewhere the Dockerfile
-# builds all of it and the binary is not used.
+# builds all of it and the binary only names the image. $CHECKOUT selects other sources.
 # shellcheck source=lib.sh
 source "$(dirname "$0")/lib.sh"
 # shellcheck source=archive.sh
 source "$HERE/archive.sh"
 choose_docker
 binary=${1:?usage: load.sh BINARY}
-root=$(cd "$HERE/../.." && pwd)
+root=${CHECKOUT:-$(cd "$HERE/../.." && pwd)}
 context=$(mktemp -d "$CLUSTER_CACHE/context.XXXXXX")
 trap 'rm -rf "$context"' EXIT
 
@@ -29,12 +29,14 @@ if own_docker; then
   base=$(base_image)
   mkdir "$context/binary"
   cp "$binary" "$context/binary/vltava"
-  "$binary" links "$context/binary/vltava-links" --target /vltava
+  if grep -q vltava-links "$root/Dockerfile"; then
+    "$binary" links "$context/binary/vltava-links" --target /vltava
+  fi
   image=localhost/vltava:$(cat "$context/binary/vltava" "$root/Dockerfile" | sha256sum | cut -c1-12)
   DOCKER_BUILDKIT=1 docker build --quiet --tag "$image" --file "$root/Dockerfile" \
     --build-arg BINARY=prebuilt --build-arg RUNTIME_IMAGE="$base" "$context/binary" >&2
 else
-  image=localhost/vltava:$(git -C "$root" rev-parse --short=12 HEAD)
+  image=localhost/vltava:$(sha256sum <"$binary" | cut -c1-12)
   docker build --tag "$image" --build-arg CARGO_ARGUMENTS="${*:2}" "$root" >&2
 fi
 say "image $image: $(docker image inspect --format '{{.Size}}' "$image") bytes"

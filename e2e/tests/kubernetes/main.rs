@@ -30,6 +30,23 @@ mod streams;
 mod tenants;
 mod three_brokers;
 
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use e2e::kubectl::Namespace;
+use e2e::{text, wait};
+
 /// The example's files on the Connect worker's volume.
 const LINES: &str = "/var/lib/vltava/files/lines.txt";
 const COUNTS: &str = "/var/lib/vltava/files/counts.txt";
+
+/// Appends `lines` to the word count example's input, and waits for the counts of `total`.
+fn append_and_count(namespace: &Namespace, lines: &str, total: &str) -> Result<()> {
+    let expected = text::counts_by_unix_tools(total)?;
+    namespace.exec("connect", &["file", "append", LINES], lines)?;
+    wait::until("the counts", Duration::from_secs(240), || {
+        let difference = text::difference(&expected, &namespace.counts(COUNTS)?);
+        ensure!(difference.is_none(), "{}", difference.unwrap_or_default());
+        Ok(())
+    })
+}

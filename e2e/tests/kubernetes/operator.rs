@@ -87,7 +87,8 @@ pub(crate) fn log_everything() -> Result<()> {
     install(&["--set", "log=trace"])
 }
 
-pub(crate) fn log_as_usual() -> Result<()> {
+/// Upgrades to the chart and image under test, with default values.
+pub(crate) fn upgrade() -> Result<()> {
     install(&[])
 }
 

@@ -5,12 +5,11 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use e2e::kubectl::{Namespace, Pod, repository};
-use e2e::{text, wait};
+use e2e::text;
 
-use crate::{COUNTS, LINES, operator};
+use crate::{append_and_count, operator};
 
 const BOOK_BYTES: usize = 1 << 20;
-const COUNT_DEADLINE: Duration = Duration::from_secs(180);
 const COMPONENTS: [&str; 3] = ["broker", "connect", "streams"];
 
 #[test]
@@ -23,13 +22,7 @@ fn the_word_count_example_counts_a_book_and_a_second_apply_restarts_nothing() ->
         runs_our_image(namespace)?;
 
         let book = text::book(BOOK_BYTES, 1);
-        let expected = text::counts_by_unix_tools(&book)?;
-        namespace.exec("connect", &["file", "append", LINES], &book)?;
-        wait::until("the counts", COUNT_DEADLINE, || {
-            let difference = text::difference(&expected, &namespace.counts(COUNTS)?);
-            ensure!(difference.is_none(), "{}", difference.unwrap_or_default());
-            Ok(())
-        })?;
+        append_and_count(namespace, &book, &book)?;
 
         let before = state(namespace)?;
         let output = namespace.apply_dir(&example)?;

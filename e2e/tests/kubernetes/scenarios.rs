@@ -29,4 +29,6 @@ mod renamed_topic;
 #[cfg(feature = "kubernetes-long")]
 mod rollout_restart;
 #[cfg(feature = "kubernetes-long")]
+mod upgrade;
+#[cfg(feature = "kubernetes-long")]
 mod zone_roll;

@@ -11,12 +11,12 @@ use anyhow::{Result, ensure};
 use e2e::brokers::Brokers;
 use e2e::kubectl::{Namespace, repository};
 use e2e::verify::{Checker, Login};
-use e2e::{text, wait};
+use e2e::wait;
 use serde_json::{Value, json};
 
 use self::outside::Outside;
 use self::scan::Scan;
-use crate::{COUNTS, LINES, operator};
+use crate::{append_and_count, operator};
 
 /// The Cluster that `examples/wordcount` names.
 const NAME: &str = "demo";
@@ -111,11 +111,5 @@ fn edit(namespace: &Namespace, what: &str, spec: Value) -> Result<()> {
 fn the_pipeline_counts(namespace: &Namespace) -> Result<()> {
     let lines = "to be or not to be\n";
     namespace.wait_until_ready()?;
-    namespace.exec("connect", &["file", "append", LINES], lines)?;
-    let expected = text::counts_by_unix_tools(lines)?;
-    wait::until("the counts", DEADLINE, || {
-        let counts = namespace.counts(COUNTS)?;
-        ensure!(counts == expected, "{counts:?}");
-        Ok(())
-    })
+    append_and_count(namespace, lines, lines)
 }

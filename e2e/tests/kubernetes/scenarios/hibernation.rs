@@ -10,7 +10,7 @@ use e2e::verify::Checker;
 use e2e::{process, text, wait};
 use serde_json::{Value, json};
 
-use crate::{COUNTS, LINES, operator};
+use crate::{append_and_count, operator};
 
 const DEADLINE: Duration = Duration::from_secs(240);
 const WORKERS: [&str; 2] = ["connect/demo", "streamsapp/word-count"];
@@ -55,7 +55,7 @@ fn restricted_workers_resume_with_new_pod_settings_after_a_pause() -> Result<()>
             .apply(&json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string())?;
         namespace.wait_until_ready()?;
         let book = text::book(20_000, 1);
-        append(namespace, &book, &book)?;
+        append_and_count(namespace, &book, &book)?;
 
         for name in WORKERS {
             namespace.kubectl(&["scale", name, "--replicas=0"], "")?;
@@ -74,7 +74,7 @@ fn restricted_workers_resume_with_new_pod_settings_after_a_pause() -> Result<()>
             until_health(namespace, name, "Healthy")?;
         }
         namespace.wait_until_ready()?;
-        append(namespace, &book, &book.repeat(2))
+        append_and_count(namespace, &book, &book.repeat(2))
     })
 }
 
@@ -97,17 +97,6 @@ fn pod_settings() -> Result<Value> {
 fn patch(namespace: &Namespace, name: &str, spec: Value) -> Result<()> {
     let patch = json!({"spec": spec}).to_string();
     namespace.kubectl(&["patch", name, "--type=merge", "--patch", &patch], "").map(drop)
-}
-
-/// Appends `lines` to the input, and waits for the counts of `total`.
-fn append(namespace: &Namespace, lines: &str, total: &str) -> Result<()> {
-    let expected = text::counts_by_unix_tools(total)?;
-    namespace.exec("connect", &["file", "append", LINES], lines)?;
-    wait::until("the counts", DEADLINE, || {
-        let difference = text::difference(&expected, &namespace.counts(COUNTS)?);
-        ensure!(difference.is_none(), "{}", difference.unwrap_or_default());
-        Ok(())
-    })
 }
 
 /// Waits until the rule for Argo CD returns `expected`.

@@ -68,7 +68,7 @@ impl Scan {
 
     pub(super) fn finds_nothing(self) -> Result<()> {
         let log = self.operator_log.log();
-        operator::log_as_usual()?;
+        operator::upgrade()?;
         ensure!(
             log.contains("TRACE") && self.secrets.len() > 10,
             "there is little to look at or for"

@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# Builds an earlier release and loads it into the current kind cluster as its chart's default image.
+#   load-release.sh COMMIT    prints the directory of the release's sources on standard output
+# shellcheck source=lib.sh
+source "$(dirname "$0")/lib.sh"
+choose_docker
+commit=${1:?usage: load-release.sh COMMIT}
+release=$CLUSTER_CACHE/release-$commit
+
+if [ ! -x "$release/vltava" ]; then
+  rm -rf "$release"
+  mkdir -p "$release"
+  git -C "$HERE/../.." archive "$commit" | tar -x -C "$release"
+  (cd "$release" && CARGO_PROFILE_DEV_DEBUG=false cargo build --locked --package vltava --target-dir target)
+  strip -o "$release/vltava" "$release/target/debug/vltava"
+  rm -r "$release/target"
+fi
+context=$(kubectl config current-context)
+CLUSTER_NAME=${context#kind-} CHECKOUT=$release "$HERE/load.sh" "$release/vltava" >&2
+echo "$release"
