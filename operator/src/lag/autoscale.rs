@@ -13,6 +13,8 @@ const SETTLING: Duration = Duration::from_secs(60);
 /// Falling lag is left alone if it would reach the target within this many samples.
 const RECOVERY_SAMPLES: i64 = 20;
 const MAX_DELAY_FACTOR: u32 = 16;
+/// A later scale-up is attributed to a change of load, such as a daily peak.
+const MAX_TRIAL: Duration = Duration::from_hours(4);
 
 /// A measurement of a running consumer.
 #[derive(Clone, Copy, Debug)]
@@ -81,7 +83,8 @@ impl Autoscaler {
         let stepped_down = replicas < self.replicas;
         // The time until a trial fails grows with the target.
         let target = Duration::from_secs(spec.target_lag_seconds.unsigned_abs().into());
-        let is_recent = now - self.changed_at <= base_delay(spec).max(target) * MAX_DELAY_FACTOR;
+        let trial = base_delay(spec).max(target) * MAX_DELAY_FACTOR;
+        let is_recent = now - self.changed_at <= trial.min(MAX_TRIAL);
         let delay_factor = match (self.stepped_down, stepped_down) {
             (true, false) if is_recent => (self.delay_factor * 2).min(MAX_DELAY_FACTOR),
             (true, false) => 1,
@@ -146,6 +149,16 @@ mod tests {
         scaler.observe(&spec, 3, None, start);
         scaler.observe(&spec, 6, None, start + Duration::from_mins(18));
         assert_eq!(scaler.delay(&spec), Duration::from_mins(1));
+    }
+
+    #[test]
+    fn daily_peak_is_not_a_failed_trial() {
+        let spec = json!({"max": 8, "targetLagSeconds": 3600});
+        let (spec, start) = (serde_json::from_value(spec).unwrap(), Instant::now());
+        let mut scaler = Autoscaler::new(4, start);
+        scaler.observe(&spec, 3, None, start);
+        scaler.observe(&spec, 6, None, start + Duration::from_hours(12));
+        assert_eq!(scaler.delay(&spec), base_delay(&spec));
     }
 
     #[test]

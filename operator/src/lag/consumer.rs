@@ -37,7 +37,7 @@ pub(super) struct Consumer {
     is_ready: bool,
 }
 
-/// What is remembered about a consumer between scrapes.
+/// State of a consumer that is kept between scrapes.
 #[derive(Debug, Default)]
 pub(super) struct History {
     written: Option<Written>,

@@ -1,7 +1,7 @@
 //! Reads the client settings of a RemoteCluster from its Secret. No I/O.
 //!
 //! The operator connects with settings that users supply. It therefore accepts none that would make
-//! it read one of its own files or call a token endpoint.
+//! it read a local file or call a token endpoint.
 
 use std::fmt;
 

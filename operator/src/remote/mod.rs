@@ -58,18 +58,7 @@ async fn delete(
     object: &RemoteCluster,
     ctx: &Context,
 ) -> Result<Outcome<RemoteClusterStatus>, ApiFailure> {
-    let (namespace, mut remaining) = (object.namespace().unwrap_or_default(), None);
-    api::each::<User>(&ctx.client, &namespace, |user| {
-        let reference = &user.data["spec"]["clusterRef"];
-        let is_local = reference["namespace"].as_str().is_none_or(|other| other == namespace);
-        if is_local && reference["name"] == object.name_any() && finalizer::has(user) {
-            remaining = Some(user.name_any());
-        }
-    })
-    .await?;
-    // The Users belong to a Cluster of the same name, if there is one.
-    let cluster = api::metadata::<Cluster>(&ctx.client, &namespace, &object.name_any()).await?;
-    if let Some(user) = remaining.filter(|_| finalizer::has(object) && cluster.is_none()) {
+    if let Some(user) = remaining_user(object, ctx).await? {
         let text = format!("waiting for User {user} to be deleted");
         let (verdict, status) = (Verdict::working(Reason::Deleting, text), object.status.clone());
         return Ok(Outcome::Found {
@@ -83,13 +72,38 @@ async fn delete(
     Ok(Outcome::Gone)
 }
 
+/// Returns the name of a User that has yet to be revoked through `object`.
+async fn remaining_user(
+    object: &RemoteCluster,
+    ctx: &Context,
+) -> Result<Option<String>, ApiFailure> {
+    if !finalizer::has(object) || is_shadowed(object, ctx).await? {
+        return Ok(None);
+    }
+    let (namespace, mut remaining) = (object.namespace().unwrap_or_default(), None);
+    api::each::<User>(&ctx.client, &namespace, |user| {
+        let reference = &user.data["spec"]["clusterRef"];
+        let is_local = reference["namespace"].as_str().is_none_or(|other| other == namespace);
+        if is_local && reference["name"] == object.name_any() && finalizer::has(user) {
+            remaining = Some(user.name_any());
+        }
+    })
+    .await?;
+    Ok(remaining)
+}
+
+/// Returns whether references to `object` resolve to a Cluster of the same name.
+async fn is_shadowed(object: &RemoteCluster, ctx: &Context) -> Result<bool, ApiFailure> {
+    let namespace = object.namespace().unwrap_or_default();
+    Ok(api::metadata::<Cluster>(&ctx.client, &namespace, &object.name_any()).await?.is_some())
+}
+
 async fn prepare(
     object: &RemoteCluster,
     ctx: &Context,
 ) -> Result<Result<Remote, Verdict>, ApiFailure> {
-    let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
-    let cluster = api::metadata::<Cluster>(&ctx.client, &namespace, &name);
-    if cluster.await?.is_some() {
+    if is_shadowed(object, ctx).await? {
+        let name = object.name_any();
         let text = format!("Cluster {name} has the same name and takes precedence: rename one");
         return Ok(Err(Verdict::stalled(Reason::Conflict, text)));
     }

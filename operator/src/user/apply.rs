@@ -171,7 +171,14 @@ async fn change_cluster(
             let moment = if index == 0 { Moment::Before } else { Moment::Within };
             ctx.fail_points.reach("rotate-password", moment);
         }
-        brokers.change(change, salt.as_ref()).await.map_err(because)?;
+        if let Err(failure) = brokers.change(change, salt.as_ref()).await {
+            if matches!(failure, KafkaFailure::Refused(_)) {
+                for change in plan::restrictions(&account, &seen) {
+                    brokers.change(&change, salt.as_ref()).await.map_err(because)?;
+                }
+            }
+            return Err(because(failure));
+        }
     }
     Ok(match seen.silent {
         Some(why) if changes.is_empty() || !seen.accepts_password => {

@@ -117,10 +117,15 @@ impl<'a> Brokers<'a> {
         let admin = &self.admin;
         match change {
             Change::CreateAcls(acls) => {
+                // The brokers create the valid ACLs of a request, so continue after a rejection.
+                let mut result = Ok(());
                 for acls in acls.chunks(ACLS_AT_ONCE) {
-                    within(admin.create_acls(acls)).await?;
+                    match within(admin.create_acls(acls)).await {
+                        Err(rejected @ KafkaFailure::Refused(_)) => result = Err(rejected),
+                        other => other?,
+                    }
                 }
-                Ok(())
+                result
             }
             Change::DeleteAcls(acls) => {
                 for acls in acls.chunks(ACLS_AT_ONCE) {

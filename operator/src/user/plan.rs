@@ -65,24 +65,39 @@ pub(super) fn quotas(spec: Option<&Quotas>) -> BTreeMap<String, f64> {
 
 /// A broker that accepts a new password has the ACLs and quotas too, as they come before it.
 pub(super) fn plan<'a>(wanted: &Account<'a>, seen: &Seen) -> Vec<Change<'a>> {
-    let mut changes = Vec::new();
-    let is_missing = |acl: &&Acl| seen.acls.iter().any(|known| !known.contains(*acl));
-    let mut missing: Vec<_> = wanted.acls.iter().filter(is_missing).cloned().collect();
     // An allow rule must never exist without the deny rule that limits it.
-    missing.sort_by_key(|acl| acl.permission == Permission::Allow);
-    changes.extend((!missing.is_empty()).then_some(Change::CreateAcls(missing)));
-    if wanted.quotas != seen.quotas {
-        let keys = wanted.quotas.keys().chain(seen.quotas.keys());
-        let values = keys.map(|key| (key.clone(), wanted.quotas.get(key).copied()));
-        changes.push(Change::SetQuotas(values.collect()));
-    }
-    changes.extend(passwords(wanted.password, seen));
-    let known: BTreeSet<_> = seen.acls.iter().flatten().collect();
-    let mut extra: Vec<_> =
-        known.into_iter().filter(|acl| !wanted.acls.contains(*acl)).cloned().collect();
-    extra.sort_by_key(|acl| acl.permission == Permission::Deny);
-    changes.extend((!extra.is_empty()).then_some(Change::DeleteAcls(extra)));
-    changes
+    let create = [Permission::Deny, Permission::Allow].map(|of| create_acls(wanted, seen, of));
+    let delete = [Permission::Allow, Permission::Deny].map(|of| delete_acls(wanted, seen, of));
+    let changes = create.into_iter().flatten().chain(set_quotas(wanted, seen));
+    changes.chain(passwords(wanted.password, seen)).chain(delete.into_iter().flatten()).collect()
+}
+
+/// Returns the changes that are made even if the brokers reject another. Otherwise a User could keep
+/// withdrawn permissions by asking for an invalid one.
+pub(super) fn restrictions<'a>(wanted: &Account<'a>, seen: &Seen) -> Vec<Change<'a>> {
+    delete_acls(wanted, seen, Permission::Allow)
+        .into_iter()
+        .chain(set_quotas(wanted, seen))
+        .collect()
+}
+
+fn create_acls<'a>(wanted: &Account<'a>, seen: &Seen, of: Permission) -> Option<Change<'a>> {
+    let is_missing =
+        |acl: &&Acl| acl.permission == of && seen.acls.iter().any(|known| !known.contains(*acl));
+    let missing: Vec<_> = wanted.acls.iter().filter(is_missing).cloned().collect();
+    (!missing.is_empty()).then_some(Change::CreateAcls(missing))
+}
+
+fn delete_acls<'a>(wanted: &Account<'a>, seen: &Seen, of: Permission) -> Option<Change<'a>> {
+    let is_extra = |acl: &&Acl| acl.permission == of && !wanted.acls.contains(*acl);
+    let extra: BTreeSet<_> = seen.acls.iter().flatten().filter(is_extra).cloned().collect();
+    (!extra.is_empty()).then(|| Change::DeleteAcls(extra.into_iter().collect()))
+}
+
+fn set_quotas<'a>(wanted: &Account<'a>, seen: &Seen) -> Option<Change<'a>> {
+    let keys = wanted.quotas.keys().chain(seen.quotas.keys());
+    let values = keys.map(|key| (key.clone(), wanted.quotas.get(key).copied()));
+    (wanted.quotas != seen.quotas).then(|| Change::SetQuotas(values.collect()))
 }
 
 fn passwords<'a>(wanted: Option<(Hash, &'a Password)>, seen: &Seen) -> Vec<Change<'a>> {

@@ -10,11 +10,13 @@ use security::acl::{
 use super::plan::{self, Account};
 use crate::verdict::Verdict;
 
+/// Keeps a tenant from exhausting the cluster's limit of 100,000 ACLs with a few Users.
+const MAX_ACLS_PER_USER: usize = 1000;
 const SINK_STEM: &str = "connect-";
 /// A Connect's group has the same stem as a sink's, and other operations on it would grant access
 /// to its REST API.
 const SINK_OPERATIONS: [Operation; 3] = [Operation::Read, Operation::Describe, Operation::Delete];
-/// What may precede the prefix, since Connect and the registry derive some names from others.
+/// Strings that may precede the prefix, since Connect and the registry derive some names from others.
 const STEMS: [(ResourceType, &str); 6] = [
     (ResourceType::Topic, ""),
     (ResourceType::Group, ""),
@@ -44,6 +46,16 @@ pub(super) fn limit(
             ));
         }
         account.acls.extend(confined);
+    }
+    if account.acls.len() > MAX_ACLS_PER_USER {
+        problem = Some(format!(
+            "this User needs {} ACLs, and only {MAX_ACLS_PER_USER} are in effect, which is the \
+             limit for a tenant's User: replace names with prefixes",
+            account.acls.len()
+        ));
+        let mut acls = Vec::from_iter(std::mem::take(&mut account.acls));
+        acls.sort_by_key(|acl| acl.permission == Permission::Allow);
+        account.acls.extend(acls.into_iter().take(MAX_ACLS_PER_USER));
     }
     for own in reserved {
         if own.pattern_type == PatternType::Prefixed && prefix.starts_with(&own.resource_name) {

@@ -155,7 +155,8 @@ pub(super) fn without(
     if target(situation) == 1 && controller_votes(situation) > 1 && quorum.voters.len() > 2 {
         let text = format!(
             "{text}: the metadata quorum would have a single voter until the new controllers join; \
-             keep the old nodes in the spec until the Cluster is ready"
+             keep the old nodes in the spec until the Cluster is ready, and replace a failed one \
+             first, with `removeIds`"
         );
         return Err(Step::Wait(Verdict::stalled(Reason::ScaleDownBlocked, text)));
     }

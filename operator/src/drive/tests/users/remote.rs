@@ -140,6 +140,39 @@ async fn tenants_home_workers_and_guests_are_separated() {
 }
 
 #[tokio::test]
+async fn rejected_acl_does_not_preserve_withdrawn_permissions() {
+    let rig = Rig::start().await;
+    grant(&rig, &json!({"userNamespaces": ["apps"]}));
+    let spec = json!({"clusterRef": {"name": "main", "namespace": "shop"},
+        "authentication": {"type": "scram-sha-512"}, "reads": ["*"]});
+    assert!(is_ready(&settle::<User>(&rig, "guest", spec).await));
+    let secret = secret_in_apps(&rig, "guest");
+
+    // Within the CRD's limits in characters, but beyond the brokers' limit in bytes.
+    let long = "\u{1}".repeat(240);
+    let acls = json!([{"resource": {"type": "topic", "name": format!("a-{long}")},
+        "host": long, "operations": ["Read"]}]);
+    edit(&rig.api, &in_apps(&path::<User>("guest")), |it| it["spec"]["acls"] = acls);
+    grant(&rig, &json!({"tenants": [{"namespace": "apps", "prefix": "a-"}]}));
+    eventually(async || stalled(&pass_in_apps::<User>(&rig, "guest").await).is_some()).await;
+    assert_eq!([sees(&secret, "b").await, sees(&secret, "a-x").await], [Some(false), Some(true)]);
+}
+
+#[tokio::test]
+async fn user_of_a_tenant_has_a_limited_number_of_acls() {
+    let rig = Rig::start().await;
+    tenant(&rig).await;
+    let reads = Vec::from_iter((0..1100).map(|n| format!("a-{n}")));
+    let spec = json!({"clusterRef": {"name": "main", "namespace": "shop"},
+        "authentication": {"type": "tls"}, "reads": reads});
+    let user = settle::<User>(&rig, "bob", spec).await;
+    assert!(ready_message(&user).contains("needs 1100 ACLs"), "{user}");
+    let filter = AclFilter::of_principal(&Principal::user("apps/bob"));
+    let acls = rig.admin().describe_acls(&filter).await.unwrap();
+    assert_eq!(acls.iter().filter(|acl| acl.permission == Permission::Allow).count(), 1000);
+}
+
+#[tokio::test]
 async fn partition_limit_applies_to_topics_and_to_clients() {
     let rig = Rig::start().await;
     let admin = tenant(&rig).await.admin();
