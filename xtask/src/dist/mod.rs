@@ -155,6 +155,11 @@ fn package_chart(image: &str, work: &Path, out: &Path) -> Result<()> {
     }
     let helm = chart::helm()?.context("helm is not installed")?;
     let chart = work.join("vltava");
+    let metadata = fs::read_to_string(workspace::root().join("charts/vltava/Chart.yaml"))?;
+    for key in ["version", "appVersion"] {
+        let expected = format!("{key}: {VERSION}");
+        ensure!(metadata.lines().any(|line| line == expected), "Chart.yaml needs `{expected}`");
+    }
     process::run(command("cp").args(["-R", "charts/vltava"]).arg(&chart))?;
     let values = fs::read_to_string(chart.join("values.yaml"))?;
     let (before, after) =
