@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Builds an earlier release and loads it into the current kind cluster as its chart's default image.
+# Needs the repository's full history.
 #   load-release.sh COMMIT    prints the directory of the release's sources on standard output
 # shellcheck source=lib.sh
 source "$(dirname "$0")/lib.sh"
@@ -7,6 +8,7 @@ choose_docker
 commit=${1:?usage: load-release.sh COMMIT}
 release=$CLUSTER_CACHE/release-$commit
 
+lock release
 if [ ! -x "$release/vltava" ]; then
   rm -rf "$release"
   mkdir -p "$release"

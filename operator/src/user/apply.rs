@@ -173,7 +173,7 @@ async fn change_cluster(
         }
         if let Err(failure) = brokers.change(change, salt.as_ref()).await {
             if matches!(failure, KafkaFailure::Refused(_)) {
-                for change in plan::restrictions(&account, &seen) {
+                for change in plan::restrictions(&account, &seen, change) {
                     brokers.change(&change, salt.as_ref()).await.map_err(because)?;
                 }
             }

@@ -72,13 +72,21 @@ pub(super) fn plan<'a>(wanted: &Account<'a>, seen: &Seen) -> Vec<Change<'a>> {
     changes.chain(passwords(wanted.password, seen)).chain(delete.into_iter().flatten()).collect()
 }
 
-/// Returns the changes that are made even if the brokers reject another. Otherwise a User could keep
-/// withdrawn permissions by asking for an invalid one.
-pub(super) fn restrictions<'a>(wanted: &Account<'a>, seen: &Seen) -> Vec<Change<'a>> {
-    delete_acls(wanted, seen, Permission::Allow)
-        .into_iter()
-        .chain(set_quotas(wanted, seen))
-        .collect()
+/// Returns the changes to make after the brokers have rejected one. Otherwise a User could keep
+/// withdrawn permissions, or accumulate ACLs, by asking for something invalid.
+pub(super) fn restrictions<'a>(
+    wanted: &Account<'a>,
+    seen: &Seen,
+    rejected: &Change<'_>,
+) -> Vec<Change<'a>> {
+    let is_deny = |acl: &Acl| acl.permission == Permission::Deny;
+    let has_deny_rules = !matches!(rejected, Change::CreateAcls(acls) if acls.iter().any(is_deny));
+    let changes = [
+        delete_acls(wanted, seen, Permission::Allow),
+        delete_acls(wanted, seen, Permission::Deny).filter(|_| has_deny_rules),
+        set_quotas(wanted, seen),
+    ];
+    changes.into_iter().flatten().collect()
 }
 
 fn create_acls<'a>(wanted: &Account<'a>, seen: &Seen, of: Permission) -> Option<Change<'a>> {

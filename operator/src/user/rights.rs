@@ -15,6 +15,8 @@ use crate::verdict::Verdict;
 
 /// Longest name in an entry of `spec.acls`.
 const MAX_NAME_BYTES: usize = 249;
+/// Longest name and host together, as JSON. The brokers allow 2,048 bytes, including the principal.
+const MAX_ENCODED_BYTES: usize = 1200;
 
 /// Operations that are allowed on resources. A `*` at the end of a name makes it a prefix.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -92,7 +94,7 @@ impl Rights {
 
 /// All ACLs that a spec gives its principal. Brokers derive `Describe` from `Read` and `Write`.
 ///
-/// An entry without a name yields a verdict. It allows nothing, or denies all names.
+/// An invalid entry yields a verdict. It allows nothing, or denies all names on all hosts.
 pub(super) fn of_spec(
     spec: &UserSpec,
     principal: &Principal,
@@ -104,18 +106,35 @@ pub(super) fn of_spec(
     spec.transactional_id.iter().for_each(|id| short.allow(TransactionalId, id, &[Write]));
     let (mut acls, mut problem) = (BTreeSet::new(), None);
     for (index, entry) in spec.acls.iter().chain(&short.entries()).enumerate() {
-        if entry.resource.name.is_none() && entry.resource.type_ != AclResourceType::Cluster {
-            let text = format!("spec.acls[{index}].resource has no name: write one, or * for all");
+        let mut rule = rule(entry, principal);
+        if let Some(defect) = defect(entry) {
+            let text = format!("spec.acls[{index}]{defect}");
             problem.get_or_insert(Verdict::stalled(Reason::InvalidSpec, text));
             if entry.permission == AclPermission::Allow {
                 continue;
             }
+            WILDCARD.clone_into(&mut rule.host);
+            if rule.resource_type != ResourceType::Cluster {
+                WILDCARD.clone_into(&mut rule.resource_name);
+                rule.pattern_type = kafka::PatternType::Literal;
+            }
         }
-        let rule = rule(entry, principal);
         let each = |named: &_| kafka::Acl { operation: operation(*named), ..rule.clone() };
         acls.extend(entry.operations.iter().map(each));
     }
     (acls, problem)
+}
+
+/// Describes why an entry is invalid, as a continuation of its path.
+fn defect(entry: &Acl) -> Option<&'static str> {
+    let AclResource { name, type_, .. } = &entry.resource;
+    if name.is_none() && *type_ != AclResourceType::Cluster {
+        Some(".resource has no name: write one, or * for all")
+    } else if serde_json::json!([name, entry.host]).to_string().len() > MAX_ENCODED_BYTES {
+        Some(" is too long for the brokers: shorten its name or host")
+    } else {
+        None
+    }
 }
 
 /// An entry for all operations.

@@ -54,7 +54,9 @@ pub(super) fn limit(
             account.acls.len()
         ));
         let mut acls = Vec::from_iter(std::mem::take(&mut account.acls));
-        acls.sort_by_key(|acl| acl.permission == Permission::Allow);
+        // Losing a group would stop the consumption of every topic.
+        let is_topic = |acl: &Acl| acl.resource_type == ResourceType::Topic;
+        acls.sort_by_key(|acl| (acl.permission == Permission::Allow, is_topic(acl)));
         account.acls.extend(acls.into_iter().take(MAX_ACLS_PER_USER));
     }
     for own in reserved {

@@ -84,17 +84,12 @@ fn upgrade(namespace: &Namespace, release: &Path) -> Result<()> {
     namespace.kubectl(&["diff", "-f", "-"], &manifests)?;
 
     namespace.kubectl(&["annotate", "vcl/demo", &format!("vltava.dev/upgrade-to={image}")], "")?;
-    wait::until("all brokers to run the new image", DEADLINE, || {
-        for id in 0..3 {
-            let found = &brokers.pod(&brokers.pod_name(id))?["spec"]["containers"][0]["image"];
-            ensure!(found == image.as_str(), "broker {id} runs {found}");
-        }
-        Ok(())
-    })?;
+    until_running(namespace, "broker", &image)?;
     brokers.wait_until_ready(3)?;
     let patch = serde_json::json!({"spec": {"image": image}}).to_string();
-    for worker in ["connect/demo", "streamsapp/word-count"] {
+    for (worker, component) in [("connect/demo", "connect"), ("streamsapp/word-count", "streams")] {
         namespace.kubectl(&["patch", worker, "--type=merge", "--patch", &patch], "")?;
+        until_running(namespace, component, &image)?;
     }
     namespace.wait_until_ready()?;
     append_and_count(namespace, &book, &book.repeat(3))?;
@@ -103,4 +98,17 @@ fn upgrade(namespace: &Namespace, release: &Path) -> Result<()> {
 
 fn pods(namespace: &Namespace) -> Result<Vec<Vec<Pod>>> {
     ["broker", "connect", "streams"].iter().map(|component| namespace.pods(component)).collect()
+}
+
+fn until_running(namespace: &Namespace, component: &str, image: &str) -> Result<()> {
+    wait::until(&format!("all {component} pods to run the new image"), DEADLINE, || {
+        let pods = namespace.pods(component)?;
+        ensure!(!pods.is_empty(), "there are none");
+        for Pod { name, .. } in pods {
+            let found =
+                &namespace.object(&format!("pod/{name}"))?["spec"]["containers"][0]["image"];
+            ensure!(found == image, "{name} runs {found}");
+        }
+        Ok(())
+    })
 }

@@ -20,6 +20,22 @@ fn creates_acls_missing_on_any_broker_before_deleting() {
     assert!(plan(&wanted, &Seen { acls: vec![wanted.acls.clone(); 2], ..seen }).is_empty());
 }
 
+#[test]
+fn rejection_withdraws_permissions_and_keeps_deny_rules_until_they_are_replaced() {
+    let alice = Principal::user("alice");
+    let allow = |topic| Acl::allow(&alice, Operation::Read, ResourceType::Topic, topic);
+    let deny = |topic| Acl { permission: Permission::Deny, ..allow(topic) };
+    let wanted = Account { acls: [allow("new"), deny("new")].into(), ..Account::default() };
+    let seen = Seen { acls: vec![[allow("old"), deny("old")].into()], ..Seen::default() };
+    let deleted = |rejected| {
+        let acls = |change| if let Change::DeleteAcls(acls) = change { acls } else { Vec::new() };
+        Vec::from_iter(restrictions(&wanted, &seen, rejected).into_iter().flat_map(acls))
+    };
+    let changes = plan(&wanted, &seen);
+    assert_eq!(deleted(&changes[0]), [allow("old")]);
+    assert_eq!(deleted(&changes[1]), [allow("old"), deny("old")]);
+}
+
 /// Runs a reconcile that is interrupted after `steps` changes. Returns whether it was a no-op.
 fn pass(password: &Password, brokers: &mut BTreeMap<Slot, String>, steps: usize) -> bool {
     let seen = Seen {

@@ -140,7 +140,7 @@ async fn tenants_home_workers_and_guests_are_separated() {
 }
 
 #[tokio::test]
-async fn rejected_acl_does_not_preserve_withdrawn_permissions() {
+async fn oversized_acl_does_not_preserve_withdrawn_permissions() {
     let rig = Rig::start().await;
     grant(&rig, &json!({"userNamespaces": ["apps"]}));
     let spec = json!({"clusterRef": {"name": "main", "namespace": "shop"},
@@ -162,14 +162,16 @@ async fn rejected_acl_does_not_preserve_withdrawn_permissions() {
 async fn user_of_a_tenant_has_a_limited_number_of_acls() {
     let rig = Rig::start().await;
     tenant(&rig).await;
-    let reads = Vec::from_iter((0..1100).map(|n| format!("a-{n}")));
+    let read = |name| json!({"resource": {"type": "topic", "name": name}, "operations": ["Read"]});
+    let acls = Vec::from_iter((0..1099).map(|n| read(format!("a-{n}"))));
     let spec = json!({"clusterRef": {"name": "main", "namespace": "shop"},
-        "authentication": {"type": "tls"}, "reads": reads});
+        "authentication": {"type": "tls"}, "acls": acls, "group": "a-group"});
     let user = settle::<User>(&rig, "bob", spec).await;
     assert!(ready_message(&user).contains("needs 1100 ACLs"), "{user}");
     let filter = AclFilter::of_principal(&Principal::user("apps/bob"));
     let acls = rig.admin().describe_acls(&filter).await.unwrap();
     assert_eq!(acls.iter().filter(|acl| acl.permission == Permission::Allow).count(), 1000);
+    assert!(acls.iter().any(|acl| acl.resource_name == "a-group"));
 }
 
 #[tokio::test]
