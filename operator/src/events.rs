@@ -39,18 +39,17 @@ impl Events {
         }
     }
 
-    pub(crate) async fn publish(
-        &self,
-        event: &Event,
-        object: &ObjectReference,
-    ) -> Result<(), kube::Error> {
-        let is_routine =
-            event.type_ == EventType::Normal && object.kind.as_deref() == Some("Topic");
+    /// Only logs a failure, because nothing depends on an Event.
+    pub(crate) async fn publish(&self, event: &Event, object: &ObjectReference) {
+        let (kind, name) = (object.kind.as_deref(), object.name.as_deref());
+        let is_routine = event.type_ == EventType::Normal && kind == Some("Topic");
         if is_routine && !self.has_capacity() {
-            return Ok(());
+            return;
         }
         let said = (object.uid.clone(), event.note.clone());
-        self.recorder(said).publish(event, object).await
+        if let Err(error) = self.recorder(said).publish(event, object).await {
+            tracing::warn!(kind, name, %error, "failed to publish an event");
+        }
     }
 
     /// Counts a Topic Event and returns whether it is within the rate limit.

@@ -330,11 +330,8 @@ pub(crate) async fn publish<K: Reconciled>(object: &K, ctx: &Context, verdict: &
     publish_event(object, ctx, &event).await;
 }
 
-/// A failure is only logged: nothing depends on an Event.
 pub(crate) async fn publish_event<K: Reconciled>(object: &K, ctx: &Context, event: &Event) {
-    if let Err(error) = ctx.events.publish(event, &object.object_ref(&())).await {
-        tracing::warn!(kind = K::KIND, name = object.name_any(), %error, "failed to publish an event");
-    }
+    ctx.events.publish(event, &object.object_ref(&())).await;
 }
 
 /// Sets the conditions of an object that fails to deserialize, as after a downgrade. Preserves the

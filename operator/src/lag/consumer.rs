@@ -7,8 +7,10 @@ use crds::autoscaling::Autoscaling;
 use crds::connector::resource::Connector;
 use crds::lag::LagStatus;
 use crds::streams_app::resource::StreamsApp;
+use k8s_openapi::api::core::v1::ObjectReference;
 use kube::ResourceExt as _;
 use kube::api::{Api, ApiResource, DynamicObject, Patch, PatchParams};
+use kube::runtime::events::{Event, EventType};
 use serde_json::{Value, json};
 
 use super::autoscale::Autoscaler;
@@ -22,6 +24,7 @@ use crate::verdict;
 
 pub(super) struct Consumer {
     resource: ApiResource,
+    reference: ObjectReference,
     namespace: String,
     name: String,
     pub(super) uid: String,
@@ -76,6 +79,7 @@ impl Consumer {
         let conditions = object.status().map(K::conditions).unwrap_or_default();
         Self {
             resource: ApiResource::erase::<K>(&()),
+            reference: object.object_ref(&()),
             namespace: object.namespace().unwrap_or_default(),
             name: object.name_any(),
             uid: object.uid().unwrap_or_default(),
@@ -131,6 +135,15 @@ impl Consumer {
             let Self { resource, namespace, name, replicas: from, .. } = self;
             let lag_seconds = sample.map(|sample| sample.lag_seconds);
             tracing::info!(kind = resource.kind, namespace, name, from, to, lag_seconds, "scaled");
+            let lag = lag_seconds.map_or("unknown".to_owned(), |seconds| format!("{seconds} s"));
+            let event = Event {
+                type_: EventType::Normal,
+                reason: "Autoscaled".to_owned(),
+                note: Some(format!("scaled from {from} to {to}; the lag is {lag}")),
+                action: "Scale".to_owned(),
+                secondary: None,
+            };
+            ctx.events.publish(&event, &self.reference).await;
         }
         Ok(())
     }

@@ -16,8 +16,10 @@ use crate::kafka::{self, KafkaFailure, LiveTopic};
 use crate::references::ClusterFound;
 use crate::verdict::Verdict;
 
-/// Number of non-empty partitions whose first records are inspected.
+/// Number of non-empty partitions whose oldest and newest records are inspected.
 const SAMPLED_PARTITIONS: usize = 3;
+/// More than one, because the last offsets can be transaction markers.
+const NEWEST_OFFSETS: i64 = 20;
 const SAMPLE_BYTES: u32 = 64 << 10;
 const SAMPLE_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -95,18 +97,25 @@ async fn may_have_keys(
     let starts = kafka::within(offsets(OffsetSpec::Earliest)).await?;
     let ends = kafka::within(offsets(OffsetSpec::Latest)).await?;
     let non_empty = starts.into_iter().zip(ends).filter(|(start, end)| start.1 < end.1);
-    let sample: Vec<_> = non_empty.map(|((id, _), _)| id).take(SAMPLED_PARTITIONS).collect();
-    if sample.is_empty() {
-        return Ok(false);
-    }
+    let (oldest, newest): (Vec<_>, Vec<_>) = non_empty
+        .take(SAMPLED_PARTITIONS)
+        .map(|((id, start), (_, end))| ((id.clone(), start), (id, start.max(end - NEWEST_OFFSETS))))
+        .unzip();
+    Ok(!oldest.is_empty()
+        && !(is_unkeyed(client, newest).await && is_unkeyed(client, oldest).await))
+}
+
+/// Returns whether records can be read from the positions, and none of them has a key.
+async fn is_unkeyed(client: &Client, positions: Vec<(TopicPartition, i64)>) -> bool {
     let config = ConsumerConfig {
         auto_offset_reset: AutoOffsetReset::Earliest,
         max_partition_fetch_bytes: SAMPLE_BYTES,
         ..ConsumerConfig::default()
     };
     let consumer = Consumer::new(client, config);
-    consumer.assign(sample);
+    consumer.assign(positions.iter().map(|(id, _)| id.clone()).collect::<Vec<_>>());
+    let is_positioned = positions.iter().all(|(id, offset)| consumer.seek(id, *offset).is_ok());
     let records = consumer.poll(SAMPLE_TIMEOUT).await.unwrap_or_default();
     consumer.close().await;
-    Ok(records.is_empty() || records.iter().any(|record| record.key.is_some()))
+    is_positioned && !records.is_empty() && records.iter().all(|record| record.key.is_none())
 }

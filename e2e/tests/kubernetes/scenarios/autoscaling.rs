@@ -53,6 +53,8 @@ fn app_scales_up_and_down_with_its_lag() -> Result<()> {
         scenario.step("scale down", || {
             wait::until("one worker", DEADLINE, || has_workers(namespace, 1))
         })?;
+        let events = namespace.kubectl(&["events", "--for", APP], "")?;
+        ensure!(events.contains("scaled from 1 to 2"), "{events}");
 
         produce(namespace, &mut expected)?;
         let consume = "consume word-counts --from-beginning --exit --keys --value-format long \

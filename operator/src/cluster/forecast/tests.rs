@@ -82,6 +82,8 @@ async fn reports_drain_of_removed_brokers() {
     };
     let toll = Toll { going: Some(Ok(blocked)), ..Toll::default() };
     assert_eq!(sentences(&change, &toll, &[])[1], "the removal could not be completed: t: too few");
+    let replaced = sentences(&Change { adds: vec![3], ..change }, &toll, &[]);
+    assert!(!replaced.concat().contains("too few"), "{replaced:?}");
 }
 
 #[tokio::test]

@@ -21,7 +21,7 @@ pub(super) fn stuck(why: &str) -> String {
 pub(super) fn sentences(change: &Change, toll: &Toll, edited: &[String]) -> Vec<String> {
     let all =
         [added(change, toll), removed(change, toll), quorum(change), restarted(change, edited)];
-    let all = all.into_iter().flatten().chain(blocked(toll)).chain(silent(change, toll));
+    let all = all.into_iter().flatten().chain(blocked(change, toll)).chain(silent(change, toll));
     all.map(shorten).collect()
 }
 
@@ -92,8 +92,11 @@ fn restarted(change: &Change, edited: &[String]) -> Option<String> {
 }
 
 /// Describes a topic that blocks a broker's removal.
-fn blocked(toll: &Toll) -> Option<String> {
-    let Some(Ok(going)) = &toll.going else { return None };
+fn blocked(change: &Change, toll: &Toll) -> Option<String> {
+    // The answer does not count brokers that have yet to be added.
+    let Some(Ok(going)) = toll.going.as_ref().filter(|_| change.adds.is_empty()) else {
+        return None;
+    };
     let first = going.blocked.first()?;
     let topic = first.topic.as_deref().unwrap_or("a partition");
     let more = match going.blocked.len() {

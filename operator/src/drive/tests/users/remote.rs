@@ -283,6 +283,13 @@ async fn only_a_keyed_topic_needs_confirmation_to_grow() {
         let record = ProducerRecord { key, ..ProducerRecord::new(name, "v") };
         producer.send(record).await.unwrap().await.unwrap();
     }
+    assert!(is_ready(&settle::<Topic>(&rig, "mixed", topic(1)).await));
+    for number in 0..50 {
+        let key = (number >= 30).then(|| "k".into());
+        let record = ProducerRecord { key, ..ProducerRecord::new("mixed", "v".repeat(5000)) };
+        producer.send(record).await.unwrap().await.unwrap();
+    }
+    assert!(stalled(&settle::<Topic>(&rig, "mixed", topic(2)).await).is_some());
     assert!(is_ready(&settle::<Topic>(&rig, "unkeyed", topic(2)).await));
     assert!(stalled(&settle::<Topic>(&rig, "keyed", topic(3)).await).is_some());
     let confirm = |count: &str| {
