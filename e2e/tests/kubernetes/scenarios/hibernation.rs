@@ -62,15 +62,21 @@ fn restricted_workers_resume_with_new_pod_settings_after_a_pause() -> Result<()>
             until_health(namespace, name, "Healthy")?;
             namespace.kubectl(&["annotate", name, "vltava.dev/paused=true"], "")?;
             until_health(namespace, name, "Suspended")?;
-            patch(namespace, name, json!({"replicas": 1, "pod": {"volumes": [{"name": "tmp"}]}}))?;
+            let reserved = patch(namespace, name, json!({"pod": {"volumes": [{"name": "tmp"}]}}));
+            ensure!(reserved.is_err_and(|error| error.to_string().contains("spec.pod.volumes")));
+            patch(namespace, name, json!({"replicas": 1, "pod": pod_settings()?}))?;
+        }
+        // Growing a keyed topic needs a confirmation.
+        for (partitions, health) in [(4, "Degraded"), (1, "Healthy")] {
+            patch(namespace, "topic/word-counts", json!({"partitions": partitions}))?;
+            until_health(namespace, "topic/word-counts", health)?;
         }
         ensure!(namespace.pods("connect")?.is_empty() && namespace.pods("streams")?.is_empty());
         for name in WORKERS {
             namespace.kubectl(&["annotate", name, "vltava.dev/paused-"], "")?;
-            until_health(namespace, name, "Degraded")?;
         }
+        patch(namespace, "vcl/demo", json!({"pod": pod_settings()?}))?;
         for name in ["vcl/demo"].into_iter().chain(WORKERS) {
-            patch(namespace, name, json!({"pod": pod_settings()?}))?;
             until_health(namespace, name, "Healthy")?;
         }
         namespace.wait_until_ready()?;

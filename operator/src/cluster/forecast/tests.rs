@@ -82,8 +82,10 @@ async fn reports_drain_of_removed_brokers() {
     };
     let toll = Toll { going: Some(Ok(blocked)), ..Toll::default() };
     assert_eq!(sentences(&change, &toll, &[])[1], "the removal could not be completed: t: too few");
-    let replaced = sentences(&Change { adds: vec![3], ..change }, &toll, &[]);
-    assert!(!replaced.concat().contains("too few"), "{replaced:?}");
+    let replaced = Change { adds: vec![3], ..change };
+    assert!(!sentences(&replaced, &toll, &[]).concat().contains("too few"));
+    let fewer = Change { removes: vec![1, 2], ..replaced };
+    assert!(sentences(&fewer, &toll, &[]).concat().contains("might not be completed"));
 }
 
 #[tokio::test]

@@ -94,16 +94,19 @@ fn restarted(change: &Change, edited: &[String]) -> Option<String> {
 /// Describes a topic that blocks a broker's removal.
 fn blocked(change: &Change, toll: &Toll) -> Option<String> {
     // The answer does not count brokers that have yet to be added.
-    let Some(Ok(going)) = toll.going.as_ref().filter(|_| change.adds.is_empty()) else {
-        return None;
+    let verb = match change.adds.len() {
+        0 => "could not",
+        adds if adds < change.removes.len() => "might not",
+        _ => return None,
     };
+    let Some(Ok(going)) = &toll.going else { return None };
     let first = going.blocked.first()?;
     let topic = first.topic.as_deref().unwrap_or("a partition");
     let more = match going.blocked.len() {
         1 => String::new(),
         count => format!(" (and {} more)", count - 1),
     };
-    Some(format!("the removal could not be completed: {topic}: {}{more}", first.message))
+    Some(format!("the removal {verb} be completed: {topic}: {}{more}", first.message))
 }
 
 /// Describes topics that are unavailable during a restart.
