@@ -101,8 +101,10 @@ async fn may_have_keys(
         .take(SAMPLED_PARTITIONS)
         .map(|((id, start), (_, end))| ((id.clone(), start), (id, start.max(end - NEWEST_OFFSETS))))
         .unzip();
-    Ok(!oldest.is_empty()
-        && !(is_unkeyed(client, newest).await && is_unkeyed(client, oldest).await))
+    if oldest.is_empty() {
+        return Ok(false);
+    }
+    Ok(!is_unkeyed(client, newest).await || !is_unkeyed(client, oldest).await)
 }
 
 /// Returns whether records can be read from the positions, and none of them has a key.

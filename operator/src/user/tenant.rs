@@ -16,7 +16,7 @@ const SINK_STEM: &str = "connect-";
 /// A Connect's group has the same stem as a sink's, and other operations on it would grant access
 /// to its REST API.
 const SINK_OPERATIONS: [Operation; 3] = [Operation::Read, Operation::Describe, Operation::Delete];
-/// Strings that may precede the prefix, since Connect and the registry derive some names from others.
+/// Strings that may precede the prefix, since Connect and the registry derive names from others.
 const STEMS: [(ResourceType, &str); 6] = [
     (ResourceType::Topic, ""),
     (ResourceType::Group, ""),
