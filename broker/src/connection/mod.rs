@@ -10,7 +10,7 @@
 //! | system calls | `epoll_wait`, `recvfrom`, `pwritev`, `sendmsg` | + `futex`, `fdatasync`, `eventfd` write, shared by all that wait | `epoll_wait`, `recvfrom`, `sendmsg` | + a few `preadv2` of index and headers, `sendfile` |
 //! | task switches | none: one wake-up by the poller | + one to the flusher's thread and back | none | none, but for pages that are not in memory |
 //! | locks | partitions' view and topic settings (shared), partition, segment's index | + the flusher's queue, the partition again | view, partition | + the index |
-//! | copies of records | socket to buffer, buffer to page cache; below 4 KiB once more into the hot tail | the same | buffer to socket | page cache to socket |
+//! | copies of records | socket to buffer, buffer to page cache; below 32 KiB once more into the hot tail | the same | buffer to socket | page cache to socket |
 //! | boxed futures | none | one | one if it must wait | none |
 //!
 //! Pipelined requests that arrive together share `recvfrom` and `sendmsg`.

@@ -163,7 +163,7 @@ impl Partition {
     /// identifies this partition in failures.
     ///
     /// Locks: settings (shared), partition. System calls: one `pwritev`. Copies: none of records of
-    /// 4 KiB and more, one of smaller ones (into the hot tail).
+    /// 32 KiB and more, one of smaller ones (into the hot tail).
     ///
     /// # Errors
     /// [`Refusal`]; nothing was appended.

@@ -1,4 +1,6 @@
-//! The in-memory tail of a partition, which serves recent reads without system calls or copies.
+//! The in-memory tail of a partition, which serves recent small batches without system calls.
+//!
+//! Batches are copied, because a slice would keep its whole request frame alive, outside the budget.
 
 use std::collections::VecDeque;
 
@@ -6,26 +8,18 @@ use bytes::{Bytes, BytesMut};
 use protocol::Segment;
 
 use super::config::{HOT_TAIL_BYTES, HotBudget};
-use super::read::LogSlice;
+use super::read::{LogSlice, SENDFILE_FROM_BYTES};
 
-/// Smaller batches are copied, since a slice would keep the whole request frame alive.
-const COPY_BELOW_BYTES: usize = 4096;
-/// Number of small batches above which a read is coalesced, since `writev` has a per-slice cost.
+/// A read of more batches than this is coalesced if they are small, since `writev` has a per-slice
+/// cost.
 const JOIN_FROM_BATCHES: usize = 16;
+const JOIN_BELOW_BATCH_BYTES: usize = 4096;
 
 #[derive(Debug)]
 struct HotBatch {
     base_offset: i64,
     next_offset: i64,
-    /// The patched header; empty when `body` is the whole batch.
-    head: Bytes,
-    body: Bytes,
-}
-
-impl HotBatch {
-    fn len(&self) -> usize {
-        self.head.len() + self.body.len()
-    }
+    bytes: Bytes,
 }
 
 #[derive(Debug)]
@@ -40,10 +34,11 @@ impl HotTail {
         Self { batches: VecDeque::new(), bytes: 0, budget }
     }
 
-    /// Caches an appended batch. `head` is its patched header and `body` the rest.
-    pub(super) fn push(&mut self, base_offset: i64, next_offset: i64, head: &[u8], body: &Bytes) {
+    /// Caches an appended batch, unless it is large enough for `sendfile`. `head` is its patched
+    /// header and `body` the rest.
+    pub(super) fn push(&mut self, base_offset: i64, next_offset: i64, head: &[u8], body: &[u8]) {
         let len = head.len() + body.len();
-        if len > HOT_TAIL_BYTES {
+        if len >= SENDFILE_FROM_BYTES {
             // Drop older batches, because the cache must be contiguous.
             self.clear();
             return;
@@ -56,22 +51,15 @@ impl HotTail {
                 return;
             }
         }
-        let (head, body) = if len < COPY_BELOW_BYTES {
-            let mut whole = BytesMut::with_capacity(len);
-            whole.extend_from_slice(head);
-            whole.extend_from_slice(body);
-            (Bytes::new(), whole.freeze())
-        } else {
-            (Bytes::copy_from_slice(head), body.clone())
-        };
+        let bytes = [head, body].concat().into();
         self.bytes += len;
-        self.batches.push_back(HotBatch { base_offset, next_offset, head, body });
+        self.batches.push_back(HotBatch { base_offset, next_offset, bytes });
     }
 
     fn evict(&mut self) -> bool {
         let Some(old) = self.batches.pop_front() else { return false };
-        self.bytes -= old.len();
-        self.budget.give_back(old.len());
+        self.bytes -= old.bytes.len();
+        self.budget.give_back(old.bytes.len());
         true
     }
 
@@ -108,30 +96,20 @@ impl HotTail {
             if batch.next_offset > end_offset {
                 break;
             }
-            if len + batch.len() > max_bytes && !(min_one && count == 0) {
+            if len + batch.bytes.len() > max_bytes && !(min_one && count == 0) {
                 return None;
             }
-            len += batch.len();
+            len += batch.bytes.len();
             count += 1;
         }
         let batches = self.batches.range(start..start + count);
-        let mut segments =
-            Vec::with_capacity(if count > JOIN_FROM_BATCHES { 1 } else { count * 2 });
-        if count > JOIN_FROM_BATCHES && len < count * COPY_BELOW_BYTES {
+        let segments = if count > JOIN_FROM_BATCHES && len < count * JOIN_BELOW_BATCH_BYTES {
             let mut joined = BytesMut::with_capacity(len);
-            for batch in batches {
-                joined.extend_from_slice(&batch.head);
-                joined.extend_from_slice(&batch.body);
-            }
-            segments.push(Segment::Bytes(joined.freeze()));
+            batches.for_each(|batch| joined.extend_from_slice(&batch.bytes));
+            vec![Segment::Bytes(joined.freeze())]
         } else {
-            for batch in batches {
-                if !batch.head.is_empty() {
-                    segments.push(Segment::Bytes(batch.head.clone()));
-                }
-                segments.push(Segment::Bytes(batch.body.clone()));
-            }
-        }
+            batches.map(|batch| Segment::Bytes(batch.bytes.clone())).collect()
+        };
         Some(LogSlice { segments, len })
     }
 }

@@ -216,7 +216,7 @@ impl Log {
     /// turns it to LogAppendTime. The caller has validated it ([`Batch::verify_crc`], producer
     /// state, size).
     ///
-    /// One system call (`pwritev`); the records are not copied.
+    /// One system call (`pwritev`). Only a small batch is copied, into the in-memory tail.
     ///
     /// # Errors
     /// [`AppendError`]; the log is unchanged then.
@@ -242,11 +242,14 @@ impl Log {
             patch_log_append_time(&mut head, &records, now);
             header.max_timestamp = now;
         }
-        self.append_patched(&header, &head, &records, TransactionMarker::of(batch), now_ms)
+        let marker = TransactionMarker::of(batch);
+        let appended = self.append_patched(&header, &head, &records, marker, now_ms)?;
+        self.hot.push(header.base_offset, self.end_offset, &head, &records);
+        Ok(appended)
     }
 
     /// Appends a batch as follower, keeping its offsets and epoch and skipping the size check. It
-    /// is not cached, since it is part of a large response.
+    /// is not cached, since followers rarely serve reads.
     ///
     /// # Errors
     /// [`AppendError::OutOfOrder`] when the batch begins before the log's end; others as
@@ -264,10 +267,8 @@ impl Log {
             });
         }
         let (head, records) = split(batch);
-        let marker = TransactionMarker::of(batch);
-        let appended = self.append_patched(header, &head, &records, marker, now_ms);
         self.hot.clear();
-        appended
+        self.append_patched(header, &head, &records, TransactionMarker::of(batch), now_ms)
     }
 
     fn append_patched(
@@ -298,7 +299,6 @@ impl Log {
         }
         self.end_offset = header.next_offset();
         self.shared.clear_cut();
-        self.hot.push(header.base_offset, self.end_offset, head, records);
         self.producers.update(header, marker, now_ms);
         Ok(Appended {
             base_offset: header.base_offset,

@@ -2,6 +2,7 @@ use std::fs;
 use std::os::unix::fs::FileExt;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use protocol::records::Batch;
 use storage::LogConfig;
 use storage::log::{AppendError, HotBudget, OpenError, OpenState, Read, ReadError};
 
@@ -78,6 +79,21 @@ fn hot_tail_matches_file() {
     hot.cool();
     assert_eq!(budget.used(), 0);
     assert_eq!(read_all(&hot, 0, 300), read_all(&cold, 0, 300));
+}
+
+#[test]
+fn hot_tail_does_not_retain_request_buffers() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = open_with(dir.path(), LogConfig::default(), HotBudget::new(1 << 20));
+    for value_bytes in [10, 5_000, 100_000, 10] {
+        let request = batch(&[&"x".repeat(value_bytes)], 0).bytes().to_vec();
+        let request = bytes::Bytes::from(request);
+        let appended = log.append(&Batch::parse(&request).unwrap(), 0, None, 0).unwrap();
+        assert!(request.is_unique(), "{value_bytes} bytes");
+        let read = log.read(appended.base_offset, log.end(), 1 << 20, true).unwrap();
+        assert_eq!(matches!(read, Read::Memory(_)), value_bytes < 100_000);
+        assert_eq!(read_all(&log, 0, 1 << 20).len() as i64, log.end_offset());
+    }
 }
 
 #[test]
