@@ -22,9 +22,11 @@ use crate::throttle::Allowance;
 const FETCH_VERSION: i16 = 17;
 /// Maximum wait for local flushes before fetching without the unflushed partitions.
 const FLUSH_WAIT: Duration = Duration::from_millis(500);
-/// Flush wakeups allowed before backing off. Each partition's flush wakes the fetcher.
-const FLUSH_TRIES: u32 = 64;
+/// Failed flushes allowed before backing off.
+const FLUSH_TRIES: usize = 64;
 const FLUSH_PAUSE: Duration = Duration::from_millis(10);
+/// Polling interval for a flush that has exceeded [`FLUSH_WAIT`].
+const SLOW_FLUSH_CHECK: Duration = Duration::from_millis(50);
 /// Maximum wait for a full fetch's response after the partition set has changed.
 const BEGIN_WAIT: Duration = Duration::from_millis(500);
 /// Polling interval while waiting for registration.
@@ -57,6 +59,8 @@ pub(super) struct Fetcher {
     due: Option<Vec<Arc<Partition>>>,
     /// Partitions that have failed: how often in a row, and when they are tried again.
     failing: HashMap<Key, (u32, Instant)>,
+    /// Partitions whose flush has exceeded [`FLUSH_WAIT`]. The others are fetched without them.
+    slow: HashSet<Key>,
     /// The rotating start index, so that early partitions cannot starve the rest.
     turn: usize,
     wait: Arc<FetchWait>,
@@ -81,6 +85,13 @@ struct Round {
     retry_at: Option<Instant>,
 }
 
+impl Round {
+    fn pause(&mut self, partition: &Arc<Partition>, until: Instant) {
+        self.retry_at = Some(self.retry_at.map_or(until, |at| at.min(until)));
+        self.pausing.push(Arc::clone(partition));
+    }
+}
+
 impl Fetcher {
     pub(super) fn new(
         replication: Replication,
@@ -97,6 +108,7 @@ impl Fetcher {
             session: Session::default(),
             due: None,
             failing: HashMap::new(),
+            slow: HashSet::new(),
             turn: 0,
             wait: FetchWait::new(),
             lane: 0,
@@ -176,25 +188,31 @@ impl Fetcher {
 
     /// Builds the next request once the offsets it acknowledges are flushed.
     async fn next_round(&mut self, partitions: &Arc<[Arc<Partition>]>) -> Round {
-        let deadline = Instant::now() + FLUSH_WAIT;
-        let mut tries = 0;
-        loop {
-            let round = self.round(partitions);
-            if !round.flushing.is_empty()
-                && tokio::time::timeout_at(deadline, self.wait.woken()).await.is_ok()
-            {
-                tries += 1;
-                if tries > FLUSH_TRIES {
-                    // The disk is full, so back off before retrying the flush.
-                    tokio::time::sleep(FLUSH_PAUSE).await;
-                }
-                continue;
+        let mut round = self.round(partitions);
+        while !round.flushing.is_empty() {
+            if tokio::time::timeout(FLUSH_WAIT, self.flushed(&round.flushing)).await.is_err() {
+                self.slow.extend(round.flushing.iter().map(|partition| key_of(partition)));
             }
-            self.turn = self.turn.wrapping_add(1);
-            // Recheck these next round, regardless of the response.
-            let due = round.flushing.iter().chain(&round.pausing).chain(&round.lagging);
-            self.due = Some(due.cloned().collect());
-            return round;
+            round = self.round(partitions);
+        }
+        self.turn = self.turn.wrapping_add(1);
+        // Recheck these next round, regardless of the response.
+        self.due = Some(round.pausing.iter().chain(&round.lagging).cloned().collect());
+        round
+    }
+
+    /// Waits until none of `partitions` needs a flush.
+    async fn flushed(&self, partitions: &[Arc<Partition>]) {
+        // Every flush wakes the fetcher once. Further wakeups are retries on a full disk.
+        let mut wakeups_left = partitions.len() + FLUSH_TRIES;
+        for partition in partitions {
+            while partition.next_fetch(&self.wait) == NextFetch::AfterFlush {
+                self.wait.woken().await;
+                match wakeups_left.checked_sub(1) {
+                    Some(left) => wakeups_left = left,
+                    None => tokio::time::sleep(FLUSH_PAUSE).await,
+                }
+            }
         }
     }
 
@@ -203,6 +221,7 @@ impl Fetcher {
         if self.due.is_none() {
             let keys: HashSet<Key> = partitions.iter().map(|p| key_of(p)).collect();
             self.failing.retain(|key, _| keys.contains(key));
+            self.slow.retain(|key| keys.contains(key));
             round.forgotten =
                 self.session.keys().filter(|key| !keys.contains(*key)).copied().collect();
         }
@@ -212,11 +231,14 @@ impl Fetcher {
         for partition in from.iter().chain(before) {
             let key = key_of(partition);
             if let Some((_, until)) = self.failing.get(&key).filter(|(_, until)| *until > now) {
-                round.retry_at = Some(round.retry_at.map_or(*until, |at: Instant| at.min(*until)));
-                round.pausing.push(Arc::clone(partition));
+                round.pause(partition, *until);
                 continue;
             }
-            match partition.next_fetch(&self.wait) {
+            let next = partition.next_fetch(&self.wait);
+            if next != NextFetch::AfterFlush {
+                self.slow.remove(&key);
+            }
+            match next {
                 NextFetch::From(position) if position.leader == self.leader => {
                     let max_bytes = match self.may_take(partition, &mut round.limited) {
                         Allowance::Bytes(bytes) => i32::try_from(bytes).unwrap_or(i32::MAX),
@@ -225,9 +247,7 @@ impl Fetcher {
                             if self.session.has(&key) {
                                 round.forgotten.push(key);
                             }
-                            let until = now + Duration::from_millis(ms);
-                            round.retry_at = Some(round.retry_at.map_or(until, |at| at.min(until)));
-                            round.pausing.push(Arc::clone(partition));
+                            round.pause(partition, now + Duration::from_millis(ms));
                             continue;
                         }
                     };
@@ -241,6 +261,12 @@ impl Fetcher {
                             max_bytes.min(self.replication.settings.partition_max_bytes);
                         round.named.push(Named { key, partition, position, max_bytes });
                     }
+                }
+                NextFetch::AfterFlush if self.slow.contains(&key) => {
+                    if self.session.has(&key) {
+                        round.forgotten.push(key);
+                    }
+                    round.pause(partition, now + SLOW_FLUSH_CHECK);
                 }
                 NextFetch::AfterFlush => round.flushing.push(Arc::clone(partition)),
                 NextFetch::From(_) | NextFetch::None => {
@@ -308,22 +334,23 @@ impl Fetcher {
         }
         let mut answers = Vec::new();
         let mut bytes = 0;
-        let mut cuts = false;
+        let mut syncs = false;
         for topic in response.responses {
             for data in topic.partitions {
                 let key = (topic.topic_id, data.partition_index);
                 bytes += data.records.len();
-                cuts |= cuts_log(&data);
+                syncs |= cuts_log(&data);
                 // Ignore partitions that were not requested.
                 if let Some((partition, position)) = self.session.take(&key, brings_work(&data)) {
                     self.count_throttled(&partition, data.records.len());
+                    syncs |= data.log_start_offset > position.log_start_offset;
                     answers.push(Answer { partition, position, data });
                 }
             }
         }
         let now_ms = self.replication.clock.now_ms();
-        // Truncations sync and large appends are slow, so use a blocking thread.
-        let outcomes = if cuts || bytes > MAX_INLINE_BYTES {
+        // Truncations and new log starts sync, and large appends are slow.
+        let outcomes = if syncs || bytes > MAX_INLINE_BYTES {
             let work = move || take_all(answers, now_ms);
             tokio::task::spawn_blocking(work).await.unwrap_or_default()
         } else {
