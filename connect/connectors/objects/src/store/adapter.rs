@@ -21,7 +21,7 @@ use super::error::BoxError;
 use super::http::Connections;
 use super::object_key;
 
-/// A store's API, with the credentials to sign a request whose URL has changed.
+/// A store's API, with the credentials to sign a modified request.
 #[derive(Clone, Debug)]
 pub(super) enum Api {
     S3 { credentials: Option<AwsCredentialProvider>, region: String },
@@ -79,6 +79,9 @@ impl Adapter {
         let digest = HeaderValue::try_from(base64::encode(&digest.finalize()));
         let digest = digest.map_err(|error| HttpError::new(HttpErrorKind::Unknown, error))?;
         request.headers_mut().insert("content-md5", digest);
+        // AWS rejects this header unless it is signed.
+        let signed = self.sign(&mut request).await;
+        signed.map_err(|error| HttpError::new(HttpErrorKind::Unknown, error))?;
         self.connections.0.call(request).await
     }
 
@@ -87,7 +90,9 @@ impl Adapter {
             Api::S3 { credentials: Some(credentials), region } => {
                 request.headers_mut().remove(AUTHORIZATION);
                 let credential = credentials.get_credential().await?;
-                AwsAuthorizer::new(&credential, "s3", region).try_authorize(request, None)
+                let digest = body_sha256(request);
+                AwsAuthorizer::new(&credential, "s3", region)
+                    .try_authorize(request, digest.as_deref())
             }
             Api::Azure { credential, account } => {
                 request.headers_mut().remove(AUTHORIZATION);
@@ -96,6 +101,12 @@ impl Adapter {
             Api::S3 { credentials: None, .. } | Api::Gcs => Ok(()),
         }
     }
+}
+
+/// Returns the digest from the request's first signature. The signer cannot hash a chunked body.
+fn body_sha256(request: &HttpRequest) -> Option<Vec<u8>> {
+    let hex = request.headers().get("x-amz-content-sha256")?.as_bytes();
+    hex.chunks(2).map(|pair| u8::from_str_radix(str::from_utf8(pair).ok()?, 16).ok()).collect()
 }
 
 #[async_trait]

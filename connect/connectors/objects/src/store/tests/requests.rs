@@ -30,6 +30,8 @@ async fn s3_uploads_have_the_checksum_that_object_lock_requires() {
     let requests = server.take_requests().concat();
     assert_eq!(requests.matches(r#""content-md5": "kAFQmDzST7DWlj99KOF/cg==""#).count(), 2);
     assert_eq!(requests.matches("PUT /").count(), 3, "only the first upload is repeated");
+    assert_eq!(requests.matches("SignedHeaders=content-md5;").count(), 2, "{requests}");
+    assert_eq!(requests.matches(r#""x-amz-content-sha256": "ba7816bf"#).count(), 3);
 }
 
 #[tokio::test]
