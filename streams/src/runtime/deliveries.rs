@@ -68,6 +68,15 @@ impl<T: Clone> Pending<T> {
         self.parts.push_back(Part { runs, kept, causes: results.causes.take(), bytes });
     }
 
+    /// Charges for input while any result is pending, because its cause retains a whole fetch
+    /// buffer, however few of the buffer's records have results.
+    pub(super) fn count_input(&mut self, bytes: usize) {
+        if let Some(newest) = self.parts.back_mut() {
+            newest.bytes += bytes;
+            self.bytes += bytes;
+        }
+    }
+
     /// Removes the oldest completed results and returns the failed ones.
     pub(super) async fn take_failed(&mut self, wait: Wait) -> Vec<Failed<T>> {
         let mut failed = Vec::new();

@@ -23,7 +23,7 @@ pub(super) struct Plain {
     letters: Producer,
     stops: bool,
     /// In-flight results and their topics.
-    pending: Pending<Str>,
+    pub pending: Pending<Str>,
 }
 
 impl Plain {

@@ -70,6 +70,7 @@ impl StreamThread {
             session.sender.transactions().is_none_or(|open| !open.refusals.concern_any_input());
         let cache_bytes = if merges { self.workshop.topology.cache_max_bytes() } else { 0 };
         let cache_bytes = self.carried.lock().cache_limit.bytes(cache_bytes, Instant::now());
+        session.sender.count_input(session.tasks.polled_bytes());
         session.tasks.share_caches(cache_bytes);
         let mut results = Results::default();
         for id in ids {
@@ -128,7 +129,7 @@ impl StreamThread {
             // back.
             let was_rejected = sender.has_rejected(&input);
             results.add(&mut out, input);
-            if was_rejected || due.is_some_and(|due| Instant::now() >= due) {
+            if was_rejected || task.wants_commit() || due.is_some_and(|due| Instant::now() >= due) {
                 return Ok(Pause::Commit);
             }
             if results.is_full() {

@@ -87,6 +87,14 @@ impl Sender {
         matches!(&self.writer, Writer::Plain(plain) if plain.has_ended())
     }
 
+    /// Counts polled bytes toward the limit on unacknowledged results.
+    pub(super) fn count_input(&mut self, bytes: usize) {
+        match &mut self.writer {
+            Writer::Plain(plain) => plain.pending.count_input(bytes),
+            Writer::Transactional(transactions) => transactions.pending.count_input(bytes),
+        }
+    }
+
     /// Drains `results` and sends them in order.
     pub(super) async fn send(&mut self, results: &mut Results) -> Result<(), SessionError> {
         match &mut self.writer {

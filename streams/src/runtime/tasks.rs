@@ -13,6 +13,8 @@ use std::collections::BTreeMap;
 const MAX_LANES_BYTES: usize = 8 * 1024 * 1024;
 /// Input that the typed values of rows may keep in memory.
 const MAX_UNRELEASED_BYTES: usize = 8 * 1024 * 1024;
+/// Size of the changed rows of all tasks at which a commit starts early.
+const MAX_WORKER_DIRTY_BYTES: usize = 64 * 1024 * 1024;
 
 #[derive(Debug, Default)]
 pub(super) struct Tasks {
@@ -123,6 +125,11 @@ impl Tasks {
         }
     }
 
+    /// Returns the bytes enqueued since the last [`Tasks::share_caches`].
+    pub(super) fn polled_bytes(&self) -> usize {
+        self.polled_bytes
+    }
+
     pub(super) fn has_queued(&self) -> bool {
         !self.queues.values().all(InputQueues::is_empty)
     }
@@ -133,6 +140,7 @@ impl Tasks {
 
     pub(super) fn want_commit(&self) -> bool {
         self.tasks.values().any(Task::wants_commit)
+            || self.tasks.values().map(Task::dirty_bytes).sum::<usize>() > MAX_WORKER_DIRTY_BYTES
     }
 
     pub(super) fn is_dirty(&self) -> bool {

@@ -22,7 +22,7 @@ pub(super) struct Transactions {
     /// When the open transaction began.
     began: Option<Instant>,
     /// Dead letters have no fingerprint.
-    pending: Pending<Option<Fingerprint>>,
+    pub pending: Pending<Option<Fingerprint>>,
     pub refusals: Refusals,
 }
 

@@ -106,6 +106,10 @@ impl Cache {
         self.bytes = 0;
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.updates.is_empty() && !self.has_released()
+    }
+
     pub(super) fn has_released(&self) -> bool {
         !self.released.is_empty()
     }

@@ -1,7 +1,7 @@
 //! A task's instance of a subtopology, with a processor per node.
 
 use std::cell::RefCell;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use protocol::Str;
 
@@ -47,6 +47,8 @@ pub(super) struct Graph {
     deferred: BTreeSet<usize>,
     /// The units that have requested [`Resume::AfterSending`].
     unfinished: BTreeSet<usize>,
+    /// By unit, the watermark that must not overtake the updates in the task's cache.
+    pub(super) delayed_watermarks: BTreeMap<usize, i64>,
     /// Whether the processors' `init` was called.
     is_open: bool,
     pub(super) has_own_repartitioner: bool,
@@ -126,6 +128,7 @@ impl Graph {
             windowed_keys: WindowedKeys::default(),
             deferred: BTreeSet::new(),
             unfinished: BTreeSet::new(),
+            delayed_watermarks: BTreeMap::new(),
             is_open: false,
             has_own_repartitioner,
         }
@@ -202,7 +205,7 @@ impl Graph {
         Ok(())
     }
 
-    /// Passes a watermark from `source` to the steps that its records reach without delay.
+    /// Passes a watermark to the unit `source` and the steps that its records reach without delay.
     pub(super) fn advance_watermark(
         &mut self,
         source: usize,
@@ -216,9 +219,13 @@ impl Graph {
             self.call(unit, effects, |processor, context| {
                 processor.on_watermark(context, watermark_ms).map(|passed| passes = passed)
             })?;
-            let is_delayed =
-                |child: usize| self.units[child].is_cached && effects.cache.takes_changes();
-            reached.extend(self.units[unit].children.iter().filter(|c| passes && !is_delayed(**c)));
+            for &child in self.units[unit].children.iter().filter(|_| passes) {
+                if self.units[child].is_cached && !effects.cache.is_empty() {
+                    self.delayed_watermarks.insert(child, watermark_ms);
+                } else {
+                    reached.insert(child);
+                }
+            }
         }
         Ok(())
     }

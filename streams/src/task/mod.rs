@@ -184,7 +184,12 @@ impl Task {
 
     /// Returns whether the task needs an early commit.
     pub fn wants_commit(&self) -> bool {
-        self.stores.dirty_bytes() > MAX_DIRTY_BYTES
+        self.dirty_bytes() > MAX_DIRTY_BYTES
+    }
+
+    /// Returns the size of the rows that changed since the last commit.
+    pub(crate) fn dirty_bytes(&self) -> usize {
+        self.stores.dirty_bytes()
     }
 
     /// Whether there is anything to commit.

@@ -1,13 +1,5 @@
-//! Processing of input records and wall-clock updates.
-//!
-//! One run of a task's graph, for a record or a timer: its results become records to send, and its
-//! failures go to their handlers.
-//!
-//! Error handling for failed records.
-//!
-//! Sinks with custom partitioners.
-//!
-//! Input positions and deduplication.
+//! Runs a task's graph for an input record or a timer. Results become records to send, and failures
+//! go to their handlers.
 
 use std::collections::BTreeMap;
 
@@ -297,7 +289,9 @@ impl Task {
 
     /// Whether [`Task::next_results`] has to be called before the task takes input or commits.
     pub(crate) fn has_more_results(&self) -> bool {
-        self.unfinished.is_some() || self.cache.has_released()
+        self.unfinished.is_some()
+            || self.cache.has_released()
+            || (!self.graph.delayed_watermarks.is_empty() && self.cache.is_empty())
     }
 
     /// Whether any of its updates can be merged.
@@ -333,6 +327,19 @@ impl Task {
         if let Some(Unfinished { input, descent }) = self.unfinished.take() {
             let cause = Cause { input: Some(&input), json: None, descent };
             self.run(cause, out, failures, Graph::resume)?;
+            return Ok(Some(input));
+        }
+        if self.cache.is_empty()
+            && let Some((unit, watermark_ms)) = self.graph.delayed_watermarks.pop_first()
+        {
+            // A foreign-key join addresses its responses to the input's partition.
+            let input = Input { partition: self.id.partition, ..Input::none() };
+            self.run(
+                Cause { input: Some(&input), ..NO_INPUT },
+                out,
+                failures,
+                |graph, effects| graph.advance_watermark(unit, watermark_ms, effects),
+            )?;
             return Ok(Some(input));
         }
         let Some(mut update) = self.cache.next_released() else { return Ok(None) };

@@ -1,6 +1,6 @@
 //! The cache that merges updates.
 
-use crate::support::{Cluster, NEVER_MS, word_count_with, words};
+use crate::support::{Cluster, NEVER_MS, wait_for, word_count_with, words};
 use client::{ConfigOp, ProducerRecord};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -112,4 +112,30 @@ async fn reject_old_counts(cluster: &Cluster) {
 
 fn old(line: &'static str) -> ProducerRecord {
     ProducerRecord { timestamp_ms: Some(1), ..ProducerRecord::new("lines", line) }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn commits_within_a_poll_when_changed_rows_exceed_their_limit() {
+    const RECORDS: u64 = 101;
+    let (cluster, dir) = (Cluster::start().await, tempfile::tempdir().unwrap());
+    cluster.create(&[("lines", 1), ("copies", 1)]).await;
+    let record = |key: u64| ProducerRecord::new("lines", "x").with_key(key.to_string());
+    cluster.produce((0..RECORDS).map(record).collect()).await;
+    let builder = StreamsBuilder::new();
+    builder
+        .stream::<String, String>("lines")
+        .map_values(|line: String| line.repeat(200_000))
+        .group_by_key("by-key")
+        .reduce("latest", |_, latest| latest)
+        .to_stream()
+        .map_values(|_: String| String::new())
+        .to("copies");
+    let topology = Arc::new(builder.build().unwrap().with_guarantee(Guarantee::AtLeastOnce));
+    let worker = cluster.worker_with_interval("app", &topology, dir.path(), NEVER_MS).await;
+    // The status counts only committed records.
+    assert!(wait_for(&worker, |status| status.processed > 0).await.processed < RECORDS);
+    worker.caught_up().await.unwrap();
+    assert_eq!(cluster.read("copies").await.len() as u64, RECORDS);
+    worker.shutdown().await;
+    cluster.shutdown().await;
 }

@@ -42,6 +42,39 @@ async fn skewed_backlog_has_no_late_records_and_closes_windows_in_all_partitions
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn watermarks_close_windows_behind_the_record_cache() {
+    let (cluster, dir) = (Cluster::start().await, tempfile::tempdir().unwrap());
+    cluster.create(&[("events", 3), ("counts", 1)]).await;
+    let record = |timestamp_ms: i64| ProducerRecord {
+        partition: Some(0),
+        timestamp_ms: Some(timestamp_ms),
+        ..ProducerRecord::new("events", "x").with_key(timestamp_ms.to_string())
+    };
+    // The last record reaches only one partition of the repartition topic.
+    cluster.produce((0..10).chain([600]).map(record).collect()).await;
+    let builder = StreamsBuilder::new();
+    builder
+        .stream::<String, String>("events")
+        .group_by("by-key", |key: String, value: String| (key, value))
+        .count("totals")
+        .to_stream()
+        .group_by_key("again")
+        .windowed_by(TimeWindows::tumbling(Duration::from_millis(100)).unwrap())
+        .emit_strategy(EmitStrategy::OnWindowClose)
+        .count("windows")
+        .to_stream()
+        .select_key(|key: Windowed<String>, _| format!("{key:?}"))
+        .to("counts");
+    let topology = builder.build().unwrap().with_guarantee(streams::Guarantee::ExactlyOnceV2);
+    let topology = Arc::new(topology.with_cache_max_bytes(1 << 20));
+    let worker = cluster.worker("app", &topology, dir.path()).await;
+    worker.caught_up().await.unwrap();
+    assert_eq!(cluster.read("counts").await.len(), 10);
+    worker.shutdown().await;
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn warns_of_results_older_than_topic_retention() {
     let (cluster, dir) = (Cluster::start().await, tempfile::tempdir().unwrap());
     cluster.create(&[("lines", 1), ("copies", 1)]).await;
