@@ -38,7 +38,9 @@ jobs:
       - run: .ci/run ${BASE:+--since "$BASE"}
         env:
           BASE: ${{ github.event.pull_request.base.sha }}
-      - run: cargo xtask test --only rollouts && cargo xtask dist --quick
+      - run: cargo xtask dist --quick
+        env: {CARGO_TARGET_DIR: /cache/target, CARGO_INCREMENTAL: "0"}
+      - run: cargo xtask test --only rollouts
         if: github.event_name != 'pull_request'
         env: {CARGO_TARGET_DIR: /cache/target, CARGO_INCREMENTAL: "0"}
       - run: cargo xtask connectors

@@ -8,7 +8,21 @@ permissions:
   contents: read
 
 jobs:
+  check:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Check the image repository and the tag
+        env:
+          IMAGE: ${{ vars.IMAGE_REPOSITORY }}
+        run: |
+          : "${IMAGE:?set the repository variable IMAGE_REPOSITORY}"
+          grep -Fx "version: ${GITHUB_REF_NAME#v}" charts/vltava/Chart.yaml
+
   test:
+    needs: check
     uses: ./.github/workflows/ci.yml
 
   dist:
@@ -23,11 +37,9 @@ jobs:
         with:
           persist-credentials: false
       - uses: azure/setup-helm@v4
-      - run: cargo xtask dist --image "${IMAGE:?set the repository variable IMAGE_REPOSITORY}"
+      - run: cargo xtask dist --image "$IMAGE"
         env:
           IMAGE: ${{ vars.IMAGE_REPOSITORY }}
-      - name: Check that the tag matches the version
-        run: test -f "target/dist/vltava-${GITHUB_REF_NAME#v}.tgz"
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.runner }}

@@ -63,8 +63,8 @@ fn affects(path: &str, stage: Stage) -> bool {
         });
     }
     if let Some((_, owner)) = OWNERS.iter().find(|(fragment, _)| path.contains(fragment)) {
-        let is_deployed = stage == Stage::Kubernetes && path.starts_with("services/console/src/");
-        return *owner == stage || is_deployed;
+        let is_product = path.starts_with("services/console/src/");
+        return *owner == stage || (is_product && matches!(stage, Stage::Kubernetes | Stage::Api));
     }
     if path.contains("/tests/") && !path.starts_with("e2e/") && !path.starts_with("xtask/") {
         // A crate's `peers` and `servers` suites can share fixtures with its integration tests.
@@ -149,7 +149,7 @@ mod tests {
     fn leaves_affect_only_their_stages() {
         assert_eq!(affected("operator/src/run.rs"), [Stage::Kubernetes, Stage::Api]);
         assert_eq!(affected("e2e/tests/kubernetes/main.rs"), [Stage::Kubernetes]);
-        assert_eq!(affected("services/console/src/lib.rs"), [Stage::Kubernetes]);
+        assert_eq!(affected("services/console/src/lib.rs"), [Stage::Kubernetes, Stage::Api]);
         assert!(affects("docs/install.md", Stage::Kubernetes));
         // Without Git, as in a source archive, every page affects every stage.
         assert_eq!(affected("CHANGELOG.md").is_empty(), workspace::root().join(".git").exists());

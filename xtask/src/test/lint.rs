@@ -19,7 +19,7 @@ pub(super) fn run() -> Result<()> {
         let clippy = ["clippy", "--locked", "--keep-going", "--all-features", targets];
         process::run(checking_cargo().args(clippy).args(["--", "--deny=warnings"]))?;
     }
-    let scripts = output(command("git").args(["ls-files", "*.sh", ".ci/run"]))?;
+    let scripts = output(command("git").args(["ls-files", "*.sh", "*/DEBIAN/p*", ".ci/run"]))?;
     process::run(command("shellcheck").arg("--severity=warning").args(scripts.lines()))?;
     // The licence check reads the packages of every platform. Advisories need the internet, so the
     // hosted workflow checks them.
