@@ -1,9 +1,4 @@
 //! Drives tasks with queued records and the wall clock, and sends their results.
-//!
-//! Handles poll errors and unreadable records.
-//!
-//! The windows of one key go to one partition of an output topic, as with Kafka's
-//! `WindowedStreamPartitioner`.
 
 use client::{ConsumeError, ConsumerRecord, ProduceError, partition_for_key};
 use protocol::Str;
@@ -74,6 +69,7 @@ impl StreamThread {
         session.tasks.share_caches(cache_bytes);
         let mut results = Results::default();
         for id in ids {
+            let had_input = session.tasks.queues.get(&id).is_some_and(|queues| !queues.is_empty());
             loop {
                 let pause = self.run_task(session, id, &mut results)?;
                 self.send(session, &mut results)?;
@@ -81,14 +77,19 @@ impl StreamThread {
                 match pause {
                     Pause::Idle => break,
                     Pause::Send => {}
-                    Pause::Commit if self.workshop.stop.is_cancelled() => {
-                        return self.commit(session);
+                    Pause::Commit => {
+                        self.commit(session)?;
+                        if self.workshop.stop.is_cancelled() || !session.consumer.is_member() {
+                            return Ok(());
+                        }
                     }
-                    Pause::Commit => self.commit(session)?,
                     Pause::Transactions => {
                         self.change_to_transactions(session, "a task cannot repeat its results")?;
                     }
                 }
+            }
+            if had_input && session.tasks.want_commit() {
+                self.commit(session)?;
             }
         }
         Ok(())
@@ -279,6 +280,7 @@ impl StreamThread {
         }
     }
 
+    /// Sends the windows of one key to one partition, as Kafka's `WindowedStreamPartitioner` does.
     pub(super) fn partition_windowed_keys(
         &self,
         results: &mut Results,
