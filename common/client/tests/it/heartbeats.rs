@@ -180,14 +180,14 @@ async fn retained_partitions_keep_their_positions() {
             again += consumer.poll(POLL).await.unwrap().len();
             other.poll(POLL).await.unwrap();
         }
-        other.close().await;
-        while consumer.assignment().len() != 4 {
-            again += consumer.poll(POLL).await.unwrap().len();
-        }
     };
     assert!(tokio::time::timeout(TIMEOUT, shared).await.is_ok());
     assert_eq!(again, 0);
-    assert_eq!(poll_until(&consumer, 20).await.len(), 20, "of those that came back");
+    let moved = BTreeSet::from_iter(other.assignment());
+    other.close().await;
+    let records = poll_until(&consumer, 20).await;
+    assert_eq!(records.len(), 20);
+    assert_eq!(BTreeSet::from_iter(records.iter().map(|record| record.topic_partition())), moved);
     assert_eq!(*keeper.0.lock(), [("new", 4), ("gone", 2), ("new", 0), ("new", 2)]);
 }
 
