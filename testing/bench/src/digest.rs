@@ -41,7 +41,7 @@ fn hash(what: impl Hash) -> u64 {
 }
 
 /// Sums the hashes of a flat JSON object's fields, which is much faster than parsing it.
-fn hash_value(value: &[u8]) -> u64 {
+pub(crate) fn hash_value(value: &[u8]) -> u64 {
     match value {
         [b'{', fields @ .., b'}'] => {
             fields.split(|byte| *byte == b',').map(hash).fold(0, u64::wrapping_add)

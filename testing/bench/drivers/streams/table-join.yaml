@@ -7,7 +7,6 @@ spec:
   processing:
     guarantee: $GUARANTEE
     commitIntervalMs: $COMMIT_MS
-    cacheMaxBytes: 10485760
   sources:
     - {name: clicks, topic: $INPUT-clicks, value: json}
   tables:

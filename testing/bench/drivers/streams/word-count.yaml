@@ -7,7 +7,6 @@ spec:
   processing:
     guarantee: $GUARANTEE
     commitIntervalMs: $COMMIT_MS
-    cacheMaxBytes: 10485760
   sources:
     - {name: lines, topic: $INPUT-lines}
   pipelines:

@@ -4,8 +4,6 @@ mod availability;
 mod client;
 mod traffic;
 
-use std::time::Duration;
-
 use anyhow::Result;
 
 use self::traffic::{Fixture, Measured, Traffic};
@@ -73,7 +71,7 @@ fn three_brokers(bench: &mut Bench) {
     let mut suite = bench.suite("broker", |environment| Fixture::start(environment, 3));
     let workload = Workload::new("produce-3", "Produce, 3 brokers").charted();
     let traffic = Traffic { records: 150_000, ..PRODUCE };
-    suite.run(workload.warm_up_limit(Duration::from_secs(120)), |fixture| fixture.compare(traffic));
+    suite.run(workload, |fixture| fixture.compare(traffic));
 
     let workload = Workload::new("latency-3", "Produce 10,000 records/s, 3 brokers");
     let measured = Measured::Latency { records_per_second: 10_000 };

@@ -22,7 +22,7 @@ pub(super) fn snapshot(fixture: &Fixture) -> Result<Vec<Contender<'_>>> {
             let (config, topic) = prepare(fixture, database, &name, &orders.name)?;
             let round = worker
                 .copy(&name, &config, orders.count(), || orders.have_arrived(topics, &topic))?;
-            orders.verify_and_delete(topics, &topic, is_insert_of)?;
+            orders.verify_and_delete(topics, &topic, event_key, is_insert_of)?;
             Ok(round)
         })
     }))
@@ -53,9 +53,13 @@ pub(super) fn log(fixture: &Fixture) -> Result<Vec<Contender<'_>>> {
 
         worker.delete(&name)?;
         database.sql(&format!("DROP TABLE {name}"))?;
-        orders.verify_and_delete(topics, &topic, is_insert_of)?;
+        orders.verify_and_delete(topics, &topic, event_key, is_insert_of)?;
         Ok(round)
     }))
+}
+
+fn event_key(id: u64) -> Option<String> {
+    Some(format!(r#"{{"id":{id}}}"#))
 }
 
 fn is_insert_of(event: &[u8], order: &[u8]) -> bool {

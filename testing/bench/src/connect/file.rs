@@ -28,7 +28,7 @@ pub(super) fn source(fixture: &Fixture) -> Result<Vec<Contender<'_>>> {
             topics.create(&name, &[])?;
             let round = worker
                 .copy(&name, &config, orders.count(), || orders.have_arrived(topics, &name))?;
-            orders.verify_and_delete(topics, &name, PartialEq::eq)?;
+            orders.verify_and_delete(topics, &name, |_| None, PartialEq::eq)?;
             Ok(round)
         })
     }))

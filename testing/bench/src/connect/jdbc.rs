@@ -40,7 +40,7 @@ pub(super) fn source(fixture: &Fixture) -> Result<Vec<Contender<'_>>> {
             topics.create(&topic, &[])?;
             let round = worker
                 .copy(&name, &config, orders.count(), || orders.have_arrived(topics, &topic))?;
-            orders.verify_and_delete(topics, &topic, PartialEq::eq)?;
+            orders.verify_and_delete(topics, &topic, |_| None, PartialEq::eq)?;
             Ok(round)
         })
     }))

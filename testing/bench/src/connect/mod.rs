@@ -11,8 +11,6 @@ mod replicator;
 mod s3;
 mod worker;
 
-use std::time::Duration;
-
 use client::Compression;
 
 use self::fixture::Fixture;
@@ -21,18 +19,13 @@ use crate::harness::{Bench, Workload};
 const JSON_CONVERTER: &str = "org.apache.kafka.connect.json.JsonConverter";
 /// The label of the substitutes in `drivers/connect`.
 const MINIMAL_CONNECTOR: &str = "Kafka Connect, minimal connector";
-const WARM_UP_LIMIT: Duration = Duration::from_secs(30);
-/// The first workload also warms up Kafka's clients and the Connect runtime.
-const FIRST_WARM_UP_LIMIT: Duration = Duration::from_secs(50);
 
 pub(crate) fn run(bench: &mut Bench) {
     let mut suite = bench.suite("connect", Fixture::start);
-    let workload = |name: &str, title: &str| {
-        Workload::new(format!("connect-{name}"), title).warm_up_limit(WARM_UP_LIMIT)
-    };
-    let first = workload("replicator", "Replicator").warm_up_limit(FIRST_WARM_UP_LIMIT);
-    suite
-        .run(first.charted(), |fixture| replicator::contenders(fixture, Compression::None, "none"));
+    let workload = |name: &str, title: &str| Workload::new(format!("connect-{name}"), title);
+    suite.run(workload("replicator", "Replicator").charted(), |fixture| {
+        replicator::contenders(fixture, Compression::None, "none")
+    });
     suite.run(workload("replicator-lz4", "Replicator, lz4"), |fixture| {
         replicator::contenders(fixture, Compression::Lz4, "lz4")
     });

@@ -73,23 +73,27 @@ impl Orders {
         Ok(topics.count(&[topic.to_owned()])? >= self.count())
     }
 
-    /// Checks that `topic` has each order once and in sequence, and deletes it. `matches` receives
-    /// a record's value and the order.
+    /// Checks that `topic` has each order once and in sequence, and deletes it. `key` returns the
+    /// key for an id, and `matches` receives a record's value and the order.
     pub(super) fn verify_and_delete(
         &self,
         topics: &Topics,
         topic: &str,
+        key: fn(u64) -> Option<String>,
         matches: fn(&[u8], &[u8]) -> bool,
     ) -> Result<()> {
-        let (mut expected, mut wrong) = (self.values.iter(), None);
+        let (mut expected, mut wrong) = (self.values.iter().zip(1..), None);
         topics.read(topic, |record| {
             let pair = record.value.as_ref().zip(expected.next());
-            if !pair.is_some_and(|(value, order)| matches(value, order)) {
+            if !pair.is_some_and(|(value, (order, id))| {
+                record.key == key(id).map(Bytes::from) && matches(value, order)
+            }) {
                 wrong.get_or_insert(record);
             }
         })?;
         ensure!(wrong.is_none(), "{topic} has an unexpected record: {wrong:?}");
-        ensure!(expected.len() == 0, "{topic} lacks {} records", expected.len());
+        let missing = expected.count();
+        ensure!(missing == 0, "{topic} lacks {missing} records");
         topics.delete(topic)
     }
 }

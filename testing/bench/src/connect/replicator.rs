@@ -49,7 +49,7 @@ pub(super) fn contenders<'a>(
             target.create(&topic, &[])?;
             let round = worker
                 .copy(&name, &config, orders.count(), || orders.have_arrived(target, &topic))?;
-            orders.verify_and_delete(target, &topic, PartialEq::eq)?;
+            orders.verify_and_delete(target, &topic, |id| Some(id.to_string()), PartialEq::eq)?;
             Ok(round)
         })
     }))

@@ -1,6 +1,7 @@
 //! Writes a topic of schemaless JSON to JSON Lines objects in SeaweedFS.
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
+use bytes::Bytes;
 use client::Compression;
 use e2e::s3::{self, S3};
 use serde_json::json;
@@ -8,7 +9,7 @@ use serde_json::json;
 use super::fixture::Fixture;
 use super::orders::Orders;
 use super::{JSON_CONVERTER, MINIMAL_CONNECTOR};
-use crate::digest::{Compare, Digester};
+use crate::digest::hash_value;
 use crate::harness::Contender;
 
 const RECORDS: u64 = 600_000;
@@ -19,11 +20,7 @@ pub(super) fn sink(fixture: &Fixture) -> Result<Vec<Contender<'_>>> {
     let inputs = fixture.inputs(RECORDS, |records| {
         // Only full objects are written.
         let records = records.next_multiple_of(records.min(OBJECT_RECORDS));
-        let orders =
-            Orders::new(fixture.name(), records).produce(&fixture.topics, Compression::None)?;
-        let mut expected = Digester::new(Compare::All);
-        orders.values.iter().for_each(|value| expected.add(None, Some(value)));
-        Ok((orders.name, records, expected.finish()))
+        Orders::new(fixture.name(), records).produce(&fixture.topics, Compression::None)
     })?;
     // The server's first write to a volume is slow, and must not shorten the peer's warm-up.
     let first_write = || server.request("PUT", "first", &"x".repeat(1024));
@@ -31,8 +28,9 @@ pub(super) fn sink(fixture: &Fixture) -> Result<Vec<Contender<'_>>> {
     Ok(fixture.contenders(MINIMAL_CONNECTOR, move |worker| {
         let class =
             if worker.is_kafka { "S3Sink" } else { "io.confluent.connect.s3.S3SinkConnector" };
-        inputs.measure(|(topic, records, expected)| {
-            let (name, flush_size) = (fixture.name(), OBJECT_RECORDS.min(*records));
+        inputs.measure(|orders| {
+            let (topic, records) = (&orders.name, orders.count());
+            let (name, flush_size) = (fixture.name(), OBJECT_RECORDS.min(records));
             let config = json!({
                 "connector.class": class,
                 "store.url": server.url(),
@@ -49,15 +47,20 @@ pub(super) fn sink(fixture: &Fixture) -> Result<Vec<Contender<'_>>> {
                 "value.converter.schemas.enable": "false",
             });
             let objects = || list(&server, &format!("{name}%2F{topic}%2Fpartition%3D0%2F"));
-            let is_done = || Ok(objects()?.len() as u64 * flush_size >= *records);
-            let round = worker.copy(&name, &config, *records, is_done)?;
-            let mut output = Digester::new(Compare::All);
+            let is_done = || Ok(objects()?.len() as u64 * flush_size >= records);
+            let round = worker.copy(&name, &config, records, is_done)?;
+            // Names end with a padded offset, so the listing is in the topic's order.
+            let mut expected = orders.values.iter();
             for path in objects()? {
                 for line in server.request("GET", &path, "")?.lines() {
-                    output.add(None, Some(line.as_bytes()));
+                    let is_next = |order: &Bytes| hash_value(line.as_bytes()) == hash_value(order);
+                    ensure!(
+                        expected.next().is_some_and(is_next),
+                        "{path} has a wrong line: {line}"
+                    );
                 }
             }
-            output.finish().verify(*expected)?;
+            ensure!(expected.len() == 0, "the objects lack {} records", expected.len());
             Ok(round)
         })
     }))

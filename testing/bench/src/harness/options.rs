@@ -21,9 +21,9 @@ pub(crate) struct Options {
     /// Measured rounds per contender; results of fewer than 5 are not saved
     #[arg(long, default_value_t = MIN_ROUNDS, value_parser = value_parser!(u32).range(1..))]
     pub(super) rounds: u32,
-    /// Longest warm-up per contender [default: depends on the workload]
-    #[arg(long, value_name = "SECONDS")]
-    pub(super) warm_up_limit: Option<u64>,
+    /// Longest warm-up per contender
+    #[arg(long, value_name = "SECONDS", default_value_t = 300)]
+    pub(super) warm_up_limit: u64,
     /// Divide the size of each round, to test a workload; results are not saved
     #[arg(long, default_value_t = 1, value_parser = value_parser!(u64).range(1..))]
     pub(super) shrink: u64,

@@ -122,8 +122,7 @@ impl<F> Suite<'_, F> {
                 ((self.start)(&Environment { options: options.clone(), scratch })?, directory)
             }
         };
-        let requested = options.warm_up_limit.map(Duration::from_secs);
-        let limit = workload.warm_up_limit.map(|default| requested.unwrap_or(default));
+        let limit = (!workload.is_cold).then(|| Duration::from_secs(options.warm_up_limit));
         let mut contenders = contenders(&fixture.0)?;
         contenders.retain(|contender| !(options.without_peers && contender.is_peer()));
         let series = compare(contenders, limit, options.rounds)?;

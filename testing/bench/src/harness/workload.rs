@@ -1,7 +1,5 @@
 //! The description of a workload.
 
-use std::time::Duration;
-
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -14,7 +12,7 @@ pub(crate) struct Workload {
     pub(crate) kind: Kind,
     pub(crate) charted: bool,
     #[serde(skip)]
-    pub(super) warm_up_limit: Option<Duration>,
+    pub(super) is_cold: bool,
 }
 
 /// Determines which figures are reported.
@@ -38,7 +36,7 @@ impl Workload {
             table: String::new(),
             kind: Kind::Throughput,
             charted: false,
-            warm_up_limit: Some(Duration::from_secs(60)),
+            is_cold: false,
         }
     }
 
@@ -55,14 +53,9 @@ impl Workload {
         Self { charted: true, ..self }
     }
 
-    /// Sets the longest warm-up per contender.
-    pub(crate) fn warm_up_limit(self, limit: Duration) -> Self {
-        Self { warm_up_limit: Some(limit), ..self }
-    }
-
     /// Skips the warm-up, for a workload that measures newly started processes.
     pub(crate) fn cold(self) -> Self {
-        Self { warm_up_limit: None, ..self }
+        Self { is_cold: true, ..self }
     }
 
     pub(super) fn matches(&self, pattern: &str) -> bool {

@@ -1,5 +1,7 @@
 //! End-to-end latency of a bid through Nexmark's q1, from producer to consumer.
 
+use std::cell::OnceCell;
+use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
@@ -11,6 +13,7 @@ use super::fixture::Fixture;
 use super::input::Input;
 use super::job::{Guarantee, Job};
 use super::worker::{System, Worker};
+use crate::digest::Compare;
 use crate::harness::{Contender, Round};
 use crate::topics::{POLL, Topics};
 
@@ -27,12 +30,16 @@ const BIDS: usize = 10_000;
 /// Matches our worker's producer. Kafka Streams defaults to 100 ms.
 const KAFKA_SETTINGS: &str = "linger.ms=5\n";
 
+/// Every round of every system must produce the same output.
 pub(super) fn contenders(fixture: &Fixture) -> Vec<Contender<'_>> {
+    let first_output = Rc::new(OnceCell::new());
     System::contenders(&[System::Rust, System::Kafka], move |system| {
         let mut job = fixture.job("q1", Guarantee::AtLeastOnce, "")?;
         (job.input, job.kafka_settings) = (job.id.clone(), KAFKA_SETTINGS);
         fixture.topics.create(&format!("{}-bids", job.input), &[])?;
         let round = fixture.run(system, &job, |worker| measure(&fixture.topics, worker, &job))?;
+        let output = fixture.topics.digest(&job.output, Compare::All)?;
+        output.verify(*first_output.get_or_init(|| output))?;
         fixture.topics.delete(&job.id)?;
         Ok(round)
     })

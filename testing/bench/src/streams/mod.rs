@@ -14,26 +14,19 @@ mod scaling;
 mod throughput;
 mod worker;
 
-use std::time::Duration;
-
 use self::fixture::Fixture;
 use crate::harness::{Bench, Kind, Workload};
 
 const CHARTED: [&str; 4] = ["word-count", "windowed-count", "table-join", "stream-join"];
 /// A stateless and a stateful app, which also run with the guarantee that is not their default.
 const WITH_BOTH_GUARANTEES: [&str; 2] = ["q1", "windowed-count"];
-const WARM_UP_LIMIT: Duration = Duration::from_secs(22);
-/// For the first app of each shape, which runs much code that the JVM has not compiled yet.
-const FIRST_WARM_UP_LIMIT: Duration = Duration::from_secs(35);
 
 pub(crate) fn run(bench: &mut Bench) {
     let mut suite = bench.suite("streams", Fixture::start);
-    for (index, row) in rows::ALL.iter().enumerate() {
-        let is_first = rows::ALL[..index].iter().all(|earlier| earlier.shape != row.shape);
-        let limit = if is_first { FIRST_WARM_UP_LIMIT } else { WARM_UP_LIMIT };
+    for row in &rows::ALL {
         let guarantee = row.default_guarantee();
         let title = format!("{}, {}", row.title, guarantee.name());
-        let workload = Workload::new(format!("streams-{}", row.app), title).warm_up_limit(limit);
+        let workload = Workload::new(format!("streams-{}", row.app), title);
         let workload = if CHARTED.contains(&row.app) { workload.charted() } else { workload };
         suite.run(workload, |fixture| throughput::contenders(fixture, row, guarantee));
     }
@@ -41,18 +34,17 @@ pub(crate) fn run(bench: &mut Bench) {
         let guarantee = row.default_guarantee().other();
         let name = format!("streams-{}-{}", row.app, guarantee.name());
         let workload = Workload::new(name, format!("{}, {}", row.title, guarantee.name()));
-        suite.run(workload.table("streams-guarantee").warm_up_limit(WARM_UP_LIMIT), |fixture| {
+        suite.run(workload.table("streams-guarantee"), |fixture| {
             throughput::contenders(fixture, row, guarantee)
         });
     }
     let workload = Workload::new("streams-scaling", "Windowed count");
     suite.run(workload.table("streams-scaling").cold(), scaling::contenders);
 
-    let other = |workload: Workload| workload.table("streams-other").warm_up_limit(WARM_UP_LIMIT);
     let title = format!("Nexmark q1, {} records/s", latency::RATE);
     let workload = Workload::new("streams-latency", title).kind(Kind::Latency);
-    suite.run(other(workload), |fixture| Ok(latency::contenders(fixture)));
+    suite.run(workload.table("streams-other"), |fixture| Ok(latency::contenders(fixture)));
 
     let workload = Workload::new("streams-restore", "Restore 250 MB of state").kind(Kind::Duration);
-    suite.run(other(workload), |fixture| Ok(restoration::contenders(fixture)));
+    suite.run(workload.table("streams-other"), |fixture| Ok(restoration::contenders(fixture)));
 }

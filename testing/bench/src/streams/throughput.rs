@@ -25,8 +25,12 @@ pub(super) fn contenders<'a>(
 ) -> Result<Vec<Contender<'a>>> {
     let input = fixture.input(row.input, fixture.environment.scaled(row.records))?;
     let minimal_input = fixture.input(row.input, FIXED_COST_RECORDS)?;
-    let mut systems = vec![System::Rust, System::Declared, System::Kafka];
-    systems.retain(|system| *system != System::Declared || job::template(row.app).is_some());
+    let mut systems = vec![System::Rust, System::Cached, System::Declared, System::Kafka];
+    systems.retain(|system| match system {
+        System::Cached => row.shape == Shape::Aggregate,
+        System::Declared => job::template(row.app).is_some(),
+        System::Rust | System::Kafka => true,
+    });
     let run = move |system, input: &str| {
         let mut job = fixture.job(row.app, guarantee, input)?;
         if guarantee == Guarantee::AtLeastOnce && row.shape != Shape::Stateless {

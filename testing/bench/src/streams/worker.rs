@@ -23,6 +23,8 @@ const STATUS_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) enum System {
     /// Vltava, with the app in Rust.
     Rust,
+    /// Like `Rust`, with a record cache of Kafka Streams' default size.
+    Cached,
     /// Vltava, with the app in YAML.
     Declared,
     Kafka,
@@ -39,6 +41,7 @@ impl System {
             let round = move || round(system);
             match system {
                 Self::Rust => Contender::subject("Vltava", round).cold(),
+                Self::Cached => Contender::subject("Vltava, cache", round).cold(),
                 Self::Declared => Contender::subject("Vltava, YAML", round).cold(),
                 Self::Kafka => Contender::peer("Kafka Streams", round),
             }
@@ -91,7 +94,7 @@ impl Worker {
             command.args(["streams", "--app"]).arg(file);
         } else {
             command = environment.program("streams-worker")?;
-            command.args(job.arguments());
+            command.args(job.arguments()).args((system == System::Cached).then_some("--cache"));
         }
         let address = format!("127.0.0.1:{}", free_port()?);
         command.args(["--bootstrap", &job.bootstrap, "--admin-listen", &address]);

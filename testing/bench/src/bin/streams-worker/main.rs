@@ -37,6 +37,9 @@ struct Options {
     output: String,
     #[arg(long)]
     exactly_once: bool,
+    /// Enables the record cache.
+    #[arg(long)]
+    cache: bool,
     #[arg(long)]
     commit_interval_ms: u64,
     #[arg(long)]
@@ -55,11 +58,13 @@ async fn main() -> Result<()> {
     let guarantee =
         if options.exactly_once { Guarantee::ExactlyOnceV2 } else { Guarantee::AtLeastOnce };
     let topology = apps::topology(&options.app, &options.input, &options.output)?;
+    let topology =
+        if options.cache { topology.with_cache_max_bytes(CACHE_BYTES) } else { topology };
     let worker = Worker::start(WorkerConfig {
         bootstrap: options.bootstrap,
         application_id: options.application_id,
         state_dir: options.state_dir,
-        topology: Arc::new(topology.with_guarantee(guarantee).with_cache_max_bytes(CACHE_BYTES)),
+        topology: Arc::new(topology.with_guarantee(guarantee)),
         commit_interval_ms: options.commit_interval_ms,
         admin_listen: Some(options.admin_listen),
     })
