@@ -175,7 +175,15 @@ async fn revokes_only_moving_partitions() {
         first.take_rebalance_events();
         let second = member();
         until(&[(&first, 2), (&second, 2)]).await;
-        let events = first.take_rebalance_events();
+        // `second` can receive its partitions before `first` has polled its new assignment.
+        let mut events = first.take_rebalance_events();
+        let assigned = async {
+            while events.len() < 2 {
+                assert!(first.poll(POLL).await.unwrap().is_empty());
+                events.extend(first.take_rebalance_events());
+            }
+        };
+        assert!(tokio::time::timeout(TIMEOUT, assigned).await.is_ok());
         let (kept, gone) = (first.assignment(), second.assignment());
         assert_eq!(events, [RebalanceEvent::Revoked(gone), RebalanceEvent::Assigned(kept.clone())]);
         let described = client.admin().describe_group(&group).await.unwrap();

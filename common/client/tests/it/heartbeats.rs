@@ -176,7 +176,7 @@ async fn retained_partitions_keep_their_positions() {
     let other = join(&client, &config(&group), &topic);
     let mut again = 0;
     let shared = async {
-        while (consumer.assignment().len(), other.assignment().len()) != (2, 2) {
+        while other.assignment().len() != 2 || keeper.0.lock().len() < 3 {
             again += consumer.poll(POLL).await.unwrap().len();
             other.poll(POLL).await.unwrap();
         }

@@ -16,6 +16,8 @@ use crate::harness::{Contender, Round};
 const CACHING_COMMIT_INTERVAL_MS: u64 = 1_000;
 /// Just enough input to reach every task and store, some of which open on first use.
 const FIXED_COST_RECORDS: u64 = 200;
+/// Rounds between measurements of the fixed cost, which falls as a JVM warms up.
+const FIXED_COST_ROUNDS: u32 = 3;
 
 /// Every round of every system must produce the same output.
 pub(super) fn contenders<'a>(
@@ -38,16 +40,17 @@ pub(super) fn contenders<'a>(
         }
         measure(fixture, system, &job, row.reads, row.compare())
     };
-    let (first_output, mut fixed_cost) = (Rc::new(OnceCell::new()), None);
+    let first_output = Rc::new(OnceCell::new());
+    let (mut fixed_cost, mut rounds) = (Round::default(), 0);
     Ok(System::contenders(&systems, move |system| {
         let (round, output) = run(system, &input)?;
         output.verify(*first_output.get_or_init(|| output))?;
-        let fixed = match fixed_cost {
-            Some(known) => known,
-            None => *fixed_cost.insert(run(system, &minimal_input)?.0),
-        };
+        if rounds % FIXED_COST_ROUNDS == 0 {
+            fixed_cost = run(system, &minimal_input)?.0;
+        }
+        rounds += 1;
         // An almost empty run mostly waits, which a full run overlaps with its work.
-        Ok(Round { seconds: round.seconds, ..round.without(&fixed) })
+        Ok(Round { seconds: round.seconds, ..round.without(&fixed_cost) })
     }))
 }
 
