@@ -29,8 +29,8 @@ pub(crate) fn run(bench: &mut Bench) {
     suite.run(workload("replicator-lz4", "Replicator, lz4"), |fixture| {
         replicator::contenders(fixture, Compression::Lz4, "lz4")
     });
-    suite.run(workload("jdbc-source", "JDBC source"), jdbc::source);
-    suite.run(workload("s3-sink", "S3 sink"), s3::sink);
+    suite.run(workload("jdbc-source", "JDBC source").charted(), jdbc::source);
+    suite.run(workload("s3-sink", "S3 sink").charted(), s3::sink);
     suite.run(workload("jdbc-sink", "JDBC sink").charted(), jdbc::sink);
     suite.run(workload("file-source", "File source"), file::source);
     suite.run(workload("file-sink", "File sink"), file::sink);

@@ -17,7 +17,6 @@ mod worker;
 use self::fixture::Fixture;
 use crate::harness::{Bench, Kind, Workload};
 
-const CHARTED: [&str; 4] = ["word-count", "windowed-count", "table-join", "stream-join"];
 /// A stateless and a stateful app, which also run with the guarantee that is not their default.
 const WITH_BOTH_GUARANTEES: [&str; 2] = ["q1", "windowed-count"];
 
@@ -26,8 +25,7 @@ pub(crate) fn run(bench: &mut Bench) {
     for row in &rows::ALL {
         let guarantee = row.default_guarantee();
         let title = format!("{}, {}", row.title, guarantee.name());
-        let workload = Workload::new(format!("streams-{}", row.app), title);
-        let workload = if CHARTED.contains(&row.app) { workload.charted() } else { workload };
+        let workload = Workload::new(format!("streams-{}", row.app), title).charted();
         suite.run(workload, |fixture| throughput::contenders(fixture, row, guarantee));
     }
     for row in rows::ALL.iter().filter(|row| WITH_BOTH_GUARANTEES.contains(&row.app)) {
