@@ -31,7 +31,7 @@ fn one_broker(bench: &mut Bench) {
             Traffic { records: 1_500_000, record_bytes: 100, ..PRODUCE },
         ),
         (
-            Workload::new("produce-lz4", "Produce, lz4"),
+            Workload::new("produce-lz4", "Produce, lz4").charted(),
             Traffic { records: 150_000, properties: &["compression.type=lz4"], ..PRODUCE },
         ),
         (
