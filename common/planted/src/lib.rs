@@ -1,0 +1,58 @@
+//! Deliberate bugs, which show that the simulation's checks are effective.
+//!
+//! A bug is one line at its site, such as `planted!(CommitAlone, return log_end)`. The line expands
+//! to nothing unless the feature `enabled` is set. The crate `sim` describes each bug, activates one
+//! at a time, and tests that a scenario detects it.
+
+#![doc(hidden)]
+
+/// Whether this build contains the planted bugs.
+pub const ENABLED: bool = cfg!(feature = "enabled");
+
+/// Executes a statement while the named bug is active.
+#[cfg(not(feature = "enabled"))]
+#[macro_export]
+macro_rules! planted {
+    ($($unused:tt)*) => {};
+}
+
+/// Executes a statement while the named bug is active. The form `name => value` shadows an
+/// immutable variable instead.
+#[cfg(feature = "enabled")]
+#[macro_export]
+macro_rules! planted {
+    ($bug:ident, $name:ident => $value:expr) => {
+        let $name = if $crate::is_active(stringify!($bug)) { $value } else { $name };
+    };
+    ($bug:ident, $statement:stmt) => {
+        if $crate::is_active(stringify!($bug)) {
+            $statement
+        }
+    };
+}
+
+#[cfg(feature = "enabled")]
+pub use active::{activate, active, is_active};
+
+#[cfg(feature = "enabled")]
+mod active {
+    use std::cell::Cell;
+
+    thread_local! {
+        static ACTIVE: Cell<Option<&'static str>> = const { Cell::new(None) };
+    }
+
+    /// Sets the bug that is active on this thread.
+    pub fn activate(bug: Option<&'static str>) {
+        ACTIVE.set(bug);
+    }
+
+    /// Returns the bug that is active on this thread.
+    pub fn active() -> Option<&'static str> {
+        ACTIVE.get()
+    }
+
+    pub fn is_active(bug: &str) -> bool {
+        active() == Some(bug)
+    }
+}
