@@ -39,7 +39,7 @@ pub(crate) struct Readiness {
 
 impl Readiness {
     /// The logs are recovered and connections are accepted.
-    pub(crate) fn recovered(&self, broker: &Arc<Broker>) {
+    pub(crate) fn mark_recovered(&self, broker: &Arc<Broker>) {
         // It is called once; a second call would change nothing.
         self.safety.0.set(Arc::downgrade(&broker.safety)).ok();
         self.broker.set(Arc::downgrade(broker)).ok();
@@ -50,7 +50,7 @@ impl Readiness {
         self.broker.get()?.upgrade()
     }
 
-    fn missing(&self) -> Option<&'static str> {
+    fn not_ready_reason(&self) -> Option<&'static str> {
         match self.broker.get().map(Weak::upgrade) {
             None => Some(
                 "the broker has not been admitted to the cluster, or its logs are being recovered",
@@ -80,7 +80,7 @@ pub(crate) async fn serve(
 ) {
     let https = access.https.clone();
     let safety = safety::router(Arc::clone(&readiness.safety), access);
-    let router = open_routes(readiness, metrics).merge(safety);
+    let router = public_routes(readiness, metrics).merge(safety);
     let limits = Limits { connections, request_timeout: REQUEST_TIMEOUT };
     match https {
         Some(https) => https.serve(listener, router, limits, shutdown).await,
@@ -88,12 +88,12 @@ pub(crate) async fn serve(
     }
 }
 
-fn open_routes(readiness: Arc<Readiness>, metrics: Arc<Metrics>) -> Router {
+fn public_routes(readiness: Arc<Readiness>, metrics: Arc<Metrics>) -> Router {
     let scraped = (metrics, Arc::default(), Arc::clone(&readiness));
     let ready = || async move {
-        match readiness.missing() {
+        match readiness.not_ready_reason() {
             None => (StatusCode::OK, "ok"),
-            Some(missing) => (StatusCode::SERVICE_UNAVAILABLE, missing),
+            Some(not_ready_reason) => (StatusCode::SERVICE_UNAVAILABLE, not_ready_reason),
         }
     };
     Router::new()
@@ -148,7 +148,7 @@ mod tests {
     fn all_routes_are_documented() {
         broker_testing::routes::assert_documented(
             "Broker probes",
-            &open_routes(Arc::default(), Arc::new(Metrics::new())),
+            &public_routes(Arc::default(), Arc::new(Metrics::new())),
         );
     }
 }

@@ -14,31 +14,33 @@ pub(crate) async fn run(logs: Arc<Maintenance>, shutdown: CancellationToken) {
     }
     let mut compactor = Compactor::default();
     while !shutdown.is_cancelled() {
-        let (node, stop) = (Arc::clone(&logs), shutdown.clone());
+        let (services, stop) = (Arc::clone(&logs), shutdown.clone());
         let work = move || {
-            let buffer_bytes = setting(&node, "log.cleaner.dedupe.buffer.size");
+            let buffer_bytes = setting(&services, "log.cleaner.dedupe.buffer.size");
             let rate = || {
-                let rate =
-                    node.configs.broker(&node.image.load(), "log.cleaner.io.max.bytes.per.second");
+                let rate = services
+                    .configs
+                    .broker(&services.image.load(), "log.cleaner.io.max.bytes.per.second");
                 rate.and_then(|rate| rate.parse().ok()).unwrap_or(f64::MAX)
             };
-            let now = (node.clock.now_ms(), node.clock.monotonic_ms());
-            let worked = compactor.compact_next(
-                &node.partitions,
+            let now = (services.clock.now_ms(), services.clock.monotonic_ms());
+            let compacted = compactor.compact_next(
+                &services.partitions,
                 usize::try_from(buffer_bytes).unwrap_or(usize::MAX),
                 &rate,
                 now,
                 &|| stop.is_cancelled(),
             );
-            (compactor, worked)
+            (compactor, compacted)
         };
-        let (back, worked) = tokio::task::spawn_blocking(work).await.unwrap_or_else(|error| {
-            tracing::error!(%error, "compaction failed; restarting it");
-            Default::default()
-        });
-        compactor = back;
+        let (returned, compacted) =
+            tokio::task::spawn_blocking(work).await.unwrap_or_else(|error| {
+                tracing::error!(%error, "compaction failed; restarting it");
+                Default::default()
+            });
+        compactor = returned;
         logs.metrics.uncompacted_partitions.set(compactor.failed() as i64);
-        if !worked {
+        if !compacted {
             let pause = Duration::from_millis(setting(&logs, "log.cleaner.backoff.ms").max(1));
             shutdown.run_until_cancelled(tokio::time::sleep(pause)).await;
         }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use quorum::MetadataImage;
 
+use crate::authentication::Authenticator;
 use crate::authorization::Authorization;
 use crate::clock::Clock;
 use crate::cluster::{Cluster, Lifecycle};
@@ -12,7 +13,6 @@ use crate::fetch_sessions::cache::Sessions;
 use crate::group::GroupCoordinator;
 use crate::image_cell::ImageCell;
 use crate::listener::Listeners;
-use crate::login::Authenticator;
 use crate::metrics::Metrics;
 use crate::partition::Partitions;
 use crate::producer_ids::ProducerIds;
@@ -44,7 +44,7 @@ pub struct Broker {
     /// Client quota usage.
     pub(crate) usage: Arc<Usage>,
     /// Consumers are sent to replicas in their rack (KIP-392).
-    pub(crate) reads_near: bool,
+    pub(crate) fetch_from_follower: bool,
 }
 
 impl Broker {
@@ -55,7 +55,7 @@ impl Broker {
 
     /// Returns whether this node acts as a broker for the client, which it does not on controller
     /// listeners or as a dedicated controller.
-    pub(crate) fn is_broker_to(&self, identity: &Identity) -> bool {
+    pub(crate) fn acts_as_broker_for(&self, identity: &Identity) -> bool {
         self.cluster.roles.broker && !self.listeners.is_controller(&identity.listener)
     }
 }

@@ -3,14 +3,14 @@
 use rustix::process::{Resource, getrlimit, setrlimit};
 
 /// Logs may use `1 / LOGS_PART` of the limit. The rest is for sockets and short-lived files.
-const LOGS_PART: u64 = 4;
+const LOG_FILES_DIVISOR: u64 = 4;
 /// Maximum open log files. Each costs memory, while reopening one takes microseconds.
 const MAX_LOG_FILES: u64 = 16_384;
 /// Minimum open log files. Files that are being written stay open regardless.
 const MIN_LOG_FILES: u64 = 32;
 /// The admin port's fraction of the limit, and its bounds. Probes, scrapers and the operator need
 /// only a few connections.
-const ADMIN_PART: u64 = 16;
+const ADMIN_DIVISOR: u64 = 16;
 const MIN_ADMIN_CONNECTIONS: u64 = 8;
 const MAX_ADMIN_CONNECTIONS: u64 = 256;
 
@@ -29,12 +29,12 @@ pub(crate) fn raise_limit() -> u64 {
 
 /// Returns how many log files to keep open under `limit`.
 pub(crate) fn log_files(limit: u64) -> usize {
-    (limit / LOGS_PART).clamp(MIN_LOG_FILES, MAX_LOG_FILES) as usize
+    (limit / LOG_FILES_DIVISOR).clamp(MIN_LOG_FILES, MAX_LOG_FILES) as usize
 }
 
 /// Returns the maximum concurrent admin connections under `limit`.
 pub(crate) fn admin_connections(limit: u64) -> usize {
-    (limit / ADMIN_PART).clamp(MIN_ADMIN_CONNECTIONS, MAX_ADMIN_CONNECTIONS) as usize
+    (limit / ADMIN_DIVISOR).clamp(MIN_ADMIN_CONNECTIONS, MAX_ADMIN_CONNECTIONS) as usize
 }
 
 #[cfg(test)]

@@ -83,7 +83,7 @@ enum Work {
 impl Work {
     fn run(self, logs: &Maintenance) {
         match self {
-            Self::Flush => logs.partitions.flush_old(logs.clock.monotonic_ms()),
+            Self::Flush => logs.partitions.flush_overdue(logs.clock.monotonic_ms()),
             Self::Traffic => logs.partitions.sample_traffic(logs.clock.monotonic_ms()),
             Self::Retention => {
                 let expiration_ms =

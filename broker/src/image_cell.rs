@@ -13,7 +13,7 @@ use tokio::sync::futures::Notified;
 pub(crate) struct ImageCell {
     image: RwLock<Arc<MetadataImage>>,
     /// Whether the image has been applied to the local partitions.
-    opened: AtomicBool,
+    applied: AtomicBool,
     /// Whether any user or client quota exists. Every request reads this without locking.
     has_client_quotas: AtomicBool,
     published: Notify,
@@ -28,12 +28,12 @@ impl ImageCell {
         self.has_client_quotas.load(Ordering::Relaxed)
     }
 
-    /// Publishes an image. `opened` is whether it has been applied to the local partitions.
-    pub(crate) fn publish(&self, image: Arc<MetadataImage>, opened: bool) {
+    /// Publishes an image. `applied` is whether it has been applied to the local partitions.
+    pub(crate) fn publish(&self, image: Arc<MetadataImage>, applied: bool) {
         let has_client_quotas = image.quotas().all().has_any_for_clients();
         self.has_client_quotas.store(has_client_quotas, Ordering::Relaxed);
         *self.image.write() = image;
-        self.opened.store(opened, Ordering::Release);
+        self.applied.store(applied, Ordering::Release);
         self.published.notify_waiters();
     }
 
@@ -42,10 +42,10 @@ impl ImageCell {
         self.published.notified()
     }
 
-    pub(crate) async fn wait_for(&self, fits: impl Fn(&MetadataImage) -> bool) {
+    pub(crate) async fn wait_for(&self, predicate: impl Fn(&MetadataImage) -> bool) {
         loop {
             let published = self.published();
-            if fits(&self.image.read()) {
+            if predicate(&self.image.read()) {
                 return;
             }
             published.await;
@@ -53,8 +53,9 @@ impl ImageCell {
     }
 
     /// Waits for a matching image that has been applied to the local partitions.
-    pub(crate) async fn wait_for_opened(&self, fits: impl Fn(&MetadataImage) -> bool) {
-        let opened = |image: &MetadataImage| self.opened.load(Ordering::Acquire) && fits(image);
-        self.wait_for(opened).await;
+    pub(crate) async fn wait_for_applied(&self, predicate: impl Fn(&MetadataImage) -> bool) {
+        let applied =
+            |image: &MetadataImage| self.applied.load(Ordering::Acquire) && predicate(image);
+        self.wait_for(applied).await;
     }
 }

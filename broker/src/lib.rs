@@ -15,7 +15,7 @@
 //! | [`listener`], [`connection`] | sockets, frames, pipelining, writing |
 //! | [`dispatch`] | the API table and request routing |
 //! | [`authorization`] | request authorization and the audit log |
-//! | [`login`] | SASL authentication |
+//! | [`authentication`] | SASL authentication |
 //! | `api` | one handler per API |
 //! | [`partition`] | partitions: decisions without I/O, and the log under them |
 //! | [`peers`] | requests to other brokers |
@@ -54,6 +54,7 @@
 
 mod admin;
 mod api;
+mod authentication;
 mod authorization;
 mod broker_config;
 mod broker_epoch;
@@ -74,7 +75,6 @@ mod internal_topics;
 mod lag;
 mod listener;
 pub mod loggers;
-mod login;
 mod metrics;
 mod partition;
 mod peers;
@@ -91,8 +91,8 @@ mod traffic;
 mod transactions;
 mod voters;
 
+pub use authentication::jaas_file::add_jaas_file;
 pub use broker_config::BrokerConfig;
 pub use context::Broker;
 pub use listener::{ListenError, listen_address};
-pub use login::jaas_file::add_jaas_file;
 pub use start::{BrokerHandle, StartError};

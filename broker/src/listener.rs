@@ -3,20 +3,20 @@
 //! | module | purpose |
 //! |---|---|
 //! | [`syntax`], [`layout`], [`checks`] | parsing and validation of listener configs |
-//! | [`opening`], [`socket`] | opens the sockets at the start |
+//! | [`open`], [`socket`] | opens the sockets at the start |
 //! | [`listeners`] | the listeners that are open, and where their clients find other brokers |
 //! | [`accept`] | accepts connections and gives each a task |
-//! | [`serving`] | that task: the TLS handshake, then [`crate::connection`] |
+//! | [`context`] | that task: the TLS handshake, then [`crate::connection`] |
 //! | [`limits`], [`addresses`], [`slots`] | connection limits |
 
 mod accept;
 mod addresses;
 mod checks;
+mod context;
 mod layout;
 mod limits;
 mod listeners;
-mod opening;
-mod serving;
+mod setup;
 mod slots;
 mod socket;
 mod syntax;
@@ -31,13 +31,13 @@ use crate::connection::{Limits, Service};
 use crate::metrics::Metrics;
 use accept::Port;
 use addresses::Addresses;
-use serving::Serving;
-use slots::Open;
+use context::ListenerContext;
+use slots::ConnectionCounter;
 
 pub(crate) use limits::{ConnectionLimits, Gate};
 pub(crate) use listeners::{Listener, Listeners};
-pub use opening::listen_address;
-pub(crate) use opening::{OpenError, open};
+pub use setup::listen_address;
+pub(crate) use setup::{OpenError, open};
 pub use socket::ListenError;
 pub(crate) use socket::bind;
 
@@ -50,24 +50,27 @@ pub(crate) fn serve(
     limits: &Limits,
     (tasks, shutdown): (&TaskTracker, &CancellationToken),
 ) {
-    let all = Open::new();
+    let all = ConnectionCounter::new();
     for (listener, socket) in listeners.iter().zip(sockets) {
-        let is_among_nodes = listeners.is_among_nodes(listener);
-        let serving = Serving {
+        let is_inter_node = listeners.is_inter_node(listener);
+        let context = ListenerContext {
             name: listener.name.clone(),
             protocol: listener.protocol,
             acceptor: listener.acceptor.clone(),
             service: Arc::clone(service),
-            limits: Limits { is_among_nodes, ..limits.clone() },
+            limits: Limits { is_inter_node, ..limits.clone() },
             metrics: Arc::clone(metrics),
         };
         let port = Port {
             socket,
-            serving: Arc::new(serving),
+            context: Arc::new(context),
             all: Arc::clone(&all),
-            own: (Open::new(), ConnectionLimits::of_listener(&listener.properties)),
+            listener_connections: (
+                ConnectionCounter::new(),
+                ConnectionLimits::for_listener(&listener.properties),
+            ),
             is_protected: listeners.is_protected(listener),
-            newcomers: Arc::default(),
+            unauthenticated: Arc::default(),
             addresses: Addresses::default(),
         };
         let (connections, shutdown) = (tasks.clone(), shutdown.clone());

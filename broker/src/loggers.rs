@@ -30,11 +30,11 @@ pub fn register(loggers: &'static dyn Loggers) {
 
 /// Returns the known loggers and their parent modules, since tools alter only listed names.
 pub(crate) fn levels() -> BTreeMap<String, String> {
-    let known = LOGGERS.get().map(|loggers| loggers.levels()).unwrap_or_default();
-    let highest = || LevelFilter::current().to_string().to_uppercase();
-    let root = known.get(ROOT).cloned().unwrap_or_else(highest);
-    let mut levels = known.clone();
-    for name in known.keys() {
+    let current = LOGGERS.get().map(|loggers| loggers.levels()).unwrap_or_default();
+    let max_level = || LevelFilter::current().to_string().to_uppercase();
+    let root = current.get(ROOT).cloned().unwrap_or_else(max_level);
+    let mut levels = current.clone();
+    for name in current.keys() {
         let mut inherited = root.clone();
         for (end, _) in name.match_indices("::") {
             inherited = levels.entry(name[..end].to_owned()).or_insert(inherited).clone();
@@ -53,9 +53,9 @@ pub(crate) fn alter(
     let loggers = LOGGERS
         .get()
         .ok_or_else(|| rejected("the program that embeds this broker manages its log levels"))?;
-    let (known, mut wanted) = (levels(), Vec::new());
+    let (current, mut updates) = (levels(), Vec::new());
     for (name, op) in changes {
-        if !known.contains_key(name) {
+        if !current.contains_key(name) {
             return Err(ConfigError::Unknown { kind: "logger", key: name.clone(), nearest: None });
         }
         let level = match op {
@@ -68,15 +68,15 @@ pub(crate) fn alter(
                     reason,
                 });
             }
-            ConfigOp::Delete if name != ROOT => &known[ROOT],
+            ConfigOp::Delete if name != ROOT => &current[ROOT],
             ConfigOp::Delete => return Err(rejected("the root logger's level cannot be deleted")),
             _ => return Err(rejected("loggers do not support APPEND or SUBTRACT")),
         };
-        wanted.push((name, level));
+        updates.push((name, level));
     }
     // A parent overwrites the levels of its descendants, so it goes first.
-    wanted.sort_by_key(|(name, _)| (*name != ROOT, *name));
-    for (name, level) in wanted.into_iter().filter(|_| !validate_only) {
+    updates.sort_by_key(|(name, _)| (*name != ROOT, *name));
+    for (name, level) in updates.into_iter().filter(|_| !validate_only) {
         loggers.set_level(name, level).map_err(|error| rejected(&error.to_string()))?;
     }
     Ok(())

@@ -244,7 +244,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_error_is_counted_under_its_api_and_code() {
+    fn counts_errors_by_api_and_code() {
         let metrics = Metrics::new();
         metrics.partition_error(ApiKey::Produce, ErrorCode::CORRUPT_MESSAGE);
         let text = metrics.encode().expect("encodes");
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_is_counted_under_its_api() {
+    fn counts_requests_by_api() {
         let metrics = Metrics::new();
         metrics.request(ApiKey::Fetch);
         metrics.request(ApiKey::Fetch);

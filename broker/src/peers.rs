@@ -34,7 +34,7 @@ pub(crate) use self::security::LinkSecurity;
 pub(crate) use channel::Channel;
 pub(crate) use error::PeerError;
 
-use addresses::NodeAddresses;
+use addresses::NodeIps;
 use link::Link;
 
 /// Longest pause between attempts to connect.
@@ -58,31 +58,31 @@ pub(crate) struct Peers {
 }
 
 /// A node's address at which there is, or was, a connection.
-pub(crate) type Place = Arc<Address>;
+pub(crate) type PeerAddress = Arc<Address>;
 
 #[derive(Debug, Default)]
 struct Inner {
-    places: Places,
+    addresses: Places,
     links: HashMap<(i32, Channel), Arc<Link>>,
-    addresses: NodeAddresses,
+    node_ips: NodeIps,
 }
 
 impl Inner {
     /// Updates node addresses and drops connections to nodes that moved or left. Their in-flight
     /// requests fail with [`PeerError::Closed`].
-    fn change_places(&mut self, change: impl FnOnce(&mut Places)) {
+    fn update_addresses(&mut self, change: impl FnOnce(&mut Places)) {
         let nodes = self.links.keys().map(|(node, _)| *node);
         let before: HashMap<i32, Option<Address>> =
-            nodes.map(|node| (node, self.places.likeliest(node).cloned())).collect();
-        change(&mut self.places);
+            nodes.map(|node| (node, self.addresses.likeliest(node).cloned())).collect();
+        change(&mut self.addresses);
         self.links.retain(|(node, _), link| {
-            let now = self.places.likeliest(*node);
+            let now = self.addresses.likeliest(*node);
             let same = before.get(node).is_some_and(|before| before.as_ref() == now);
-            let stays = same || (now.is_some() && link.place().as_deref() == now);
-            if !stays {
+            let keep = same || (now.is_some() && link.address().as_deref() == now);
+            if !keep {
                 link.close();
             }
-            stays
+            keep
         });
     }
 }
@@ -96,74 +96,76 @@ impl Peers {
     /// Replaces the addresses from the metadata.
     pub(crate) fn set_addresses(&self, nodes: impl IntoIterator<Item = (i32, String, u16)>) {
         let nodes = by_id(nodes);
-        self.inner.lock().change_places(|places| places.register(nodes));
+        self.inner.lock().update_addresses(|addresses| addresses.register(nodes));
     }
 
     /// Replaces the configured addresses, used when the metadata is missing or stale.
     pub(crate) fn set_configured(&self, nodes: impl IntoIterator<Item = (i32, String, u16)>) {
         let nodes = by_id(nodes);
-        self.inner.lock().change_places(|places| places.configure(nodes));
+        self.inner.lock().update_addresses(|addresses| addresses.configure(nodes));
     }
 
     pub(crate) fn address(&self, node: i32) -> Option<(String, u16)> {
-        self.inner.lock().places.likeliest(node).cloned()
+        self.inner.lock().addresses.likeliest(node).cloned()
     }
 
     /// Records an address reported by another node, as a fallback.
     pub(crate) fn suggest(&self, node: i32, host: &str, port: u16) {
         let inner = &mut *self.inner.lock();
-        let place = (host.to_owned(), port);
-        if !inner.places.all(node).contains(&place) {
-            inner.change_places(|places| places.suggest(node, place));
+        let address = (host.to_owned(), port);
+        if !inner.addresses.all(node).contains(&address) {
+            inner.update_addresses(|addresses| addresses.suggest(node, address));
         }
     }
 
     /// Whether [`Peers::announced`] would change anything.
-    pub(crate) fn is_new_place(&self, node: i32, host: &str, port: u16) -> bool {
-        !self.inner.lock().places.is_announced(node, &(host.to_owned(), port))
+    pub(crate) fn is_new_address(&self, node: i32, host: &str, port: u16) -> bool {
+        !self.inner.lock().addresses.is_announced(node, &(host.to_owned(), port))
     }
 
     /// Records a node's self-reported address, which quorum messages try first.
     pub(crate) fn announced(&self, node: i32, host: &str, port: u16) {
         let inner = &mut *self.inner.lock();
-        let place = (host.to_owned(), port);
-        if inner.places.is_announced(node, &place) {
+        let address = (host.to_owned(), port);
+        if inner.addresses.is_announced(node, &address) {
             return;
         }
-        let mut left = None;
-        inner.change_places(|places| left = places.announce(node, place));
+        let mut previous = None;
+        inner.update_addresses(|addresses| previous = addresses.announce(node, address));
         // Other channels ignore self-reported addresses.
         let links = inner.links.iter();
-        for (_, link) in links.filter(|((of, on), _)| *of == node && on.names_answering_node()) {
+        for (_, link) in
+            links.filter(|((id, channel), _)| *id == node && channel.identifies_responder())
+        {
             link.reset_attempts();
-            if let Some(left) = &left {
-                link.leave(left);
+            if let Some(previous) = &previous {
+                link.leave(previous);
             }
         }
     }
 
     /// Returns a node's most likely address, which may be unconfirmed.
-    pub(crate) fn first_place(&self, node: i32) -> Option<(String, u16)> {
-        self.inner.lock().places.all(node).into_iter().next()
+    pub(crate) fn preferred_address(&self, node: i32) -> Option<(String, u16)> {
+        self.inner.lock().addresses.all(node).into_iter().next()
     }
 
-    /// Records that the expected node responded at `place`.
-    pub(crate) fn found_at(&self, node: i32, channel: Channel, place: &Place) {
+    /// Records that the expected node responded at `address`.
+    pub(crate) fn confirm_address(&self, node: i32, channel: Channel, address: &PeerAddress) {
         let inner = &mut *self.inner.lock();
         if let Some(link) = inner.links.get(&(node, channel)) {
             link.reset_attempts();
         }
-        if !inner.places.is_known(node, place) {
-            inner.change_places(|places| places.answered(node, place));
+        if !inner.addresses.is_known(node, address) {
+            inner.update_addresses(|addresses| addresses.answered(node, address));
         }
     }
 
-    /// Records that a different node responded at `place`, so the channel tries another address.
-    pub(crate) fn not_found_at(&self, node: i32, channel: Channel, place: &Place) {
+    /// Records that a different node responded at `address`, so the channel tries another address.
+    pub(crate) fn reject_address(&self, node: i32, channel: Channel, address: &PeerAddress) {
         let inner = &mut *self.inner.lock();
-        inner.places.failed(node, place);
+        inner.addresses.failed(node, address);
         if let Some(link) = inner.links.get(&(node, channel)) {
-            link.leave(place);
+            link.leave(address);
         }
     }
 
@@ -181,23 +183,23 @@ impl Peers {
         request: &R,
         timeout: Duration,
     ) -> Result<R::Response, PeerError> {
-        let answer = self.call_at(node, channel, version, request, timeout).await;
-        answer.map(|(response, _)| response)
+        let response = self.call_with_address(node, channel, version, request, timeout).await;
+        response.map(|(response, _)| response)
     }
 
-    /// Like [`Peers::call`], but also returns the address for [`Peers::found_at`] and
-    /// [`Peers::not_found_at`].
+    /// Like [`Peers::call`], but also returns the address for [`Peers::confirm_address`] and
+    /// [`Peers::reject_address`].
     ///
     /// # Errors
     /// As [`Peers::call`].
-    pub(crate) async fn call_at<R: Request>(
+    pub(crate) async fn call_with_address<R: Request>(
         &self,
         node: i32,
         channel: Channel,
         version: i16,
         request: &R,
         timeout: Duration,
-    ) -> Result<(R::Response, Place), PeerError> {
+    ) -> Result<(R::Response, PeerAddress), PeerError> {
         let link = self.link(node, channel)?;
         let deadline = Instant::now() + timeout;
         link.call(self, version, request, deadline).await
@@ -205,32 +207,32 @@ impl Peers {
 
     /// Whether there has been a connection to the broker at the address under which it is
     /// registered.
-    pub(crate) fn has_reached(&self, node: i32) -> bool {
+    pub(crate) fn has_connected(&self, node: i32) -> bool {
         let inner = self.inner.lock();
-        let Some(registered) = inner.places.registered(node) else { return false };
-        let mut links = inner.links.iter().filter(|((of, _), _)| *of == node);
-        links.any(|(_, link)| link.place().as_deref() == Some(registered))
+        let Some(registered) = inner.addresses.registered(node) else { return false };
+        let mut links = inner.links.iter().filter(|((id, _), _)| *id == node);
+        links.any(|(_, link)| link.address().as_deref() == Some(registered))
     }
 
     fn link(&self, node: i32, channel: Channel) -> Result<Arc<Link>, PeerError> {
         let inner = &mut *self.inner.lock();
-        inner.places.likeliest(node).ok_or(PeerError::Unknown(node))?;
+        inner.addresses.likeliest(node).ok_or(PeerError::Unknown(node))?;
         let link = inner.links.entry((node, channel));
         Ok(Arc::clone(link.or_insert_with(|| Arc::new(Link::new(node, channel)))))
     }
 
     /// Returns the addresses to try on the zero-based connection `attempt`.
-    fn places(&self, node: i32, channel: Channel, attempt: u32) -> Vec<Address> {
-        let places = &self.inner.lock().places;
+    fn addresses(&self, node: i32, channel: Channel, attempt: u32) -> Vec<Address> {
+        let addresses = &self.inner.lock().addresses;
         match channel {
-            Channel::Votes => places.for_vote(node, attempt),
-            Channel::Quorum => places.for_fetch(node, attempt).into_iter().collect(),
-            _ => places.likeliest(node).cloned().into_iter().collect(),
+            Channel::Votes => addresses.for_vote(node, attempt),
+            Channel::Quorum => addresses.for_fetch(node, attempt).into_iter().collect(),
+            _ => addresses.likeliest(node).cloned().into_iter().collect(),
         }
     }
 
-    fn failed(&self, node: i32, place: &Address) {
-        self.inner.lock().places.failed(node, place);
+    fn failed(&self, node: i32, address: &Address) {
+        self.inner.lock().addresses.failed(node, address);
     }
 }
 

@@ -21,10 +21,10 @@ enum ProducerIdsError {
     #[error(transparent)]
     NoController(#[from] NoController),
     #[error("the controller did not allocate producer ids: {0}")]
-    Refused(&'static str),
+    Rejected(&'static str),
     /// A concurrent request for a block just failed.
     #[error("a recent allocation request to the controller failed")]
-    JustFailed,
+    RecentlyFailed,
 }
 
 /// This broker's pool of producer ids.
@@ -59,16 +59,16 @@ impl ProducerIds {
         &self,
         allocate: impl Future<Output = Result<Range<i64>, ProducerIdsError>>,
     ) -> Result<i64, ProducerIdsError> {
-        let came_at = Instant::now();
+        let requested_at = Instant::now();
         let mut block = self.block.lock().await;
         if let Some(id) = block.ids.next() {
             return Ok(id);
         }
-        if block.failed_at.is_some_and(|at| at >= came_at) {
-            return Err(ProducerIdsError::JustFailed);
+        if block.failed_at.is_some_and(|at| at >= requested_at) {
+            return Err(ProducerIdsError::RecentlyFailed);
         }
         block.ids = allocate.await.inspect_err(|_| block.failed_at = Some(Instant::now()))?;
-        block.ids.next().ok_or(ProducerIdsError::Refused("the block is empty"))
+        block.ids.next().ok_or(ProducerIdsError::Rejected("the block is empty"))
     }
 }
 
@@ -77,13 +77,13 @@ async fn allocate(cluster: &Cluster) -> Result<Range<i64>, ProducerIdsError> {
         broker_id: cluster.node_id,
         broker_epoch: cluster.broker_epoch.load(),
     };
-    let answer = to_controller::call(cluster, &request, TIMEOUT).await?;
-    match ErrorCode(answer.error_code) {
+    let response = to_controller::call(cluster, &request, TIMEOUT).await?;
+    match ErrorCode(response.error_code) {
         ErrorCode::NONE => {}
-        code => return Err(ProducerIdsError::Refused(code.message())),
+        code => return Err(ProducerIdsError::Rejected(code.message())),
     }
-    let first = answer.producer_id_start;
-    Ok(first..first.saturating_add(i64::from(answer.producer_id_len)))
+    let first = response.producer_id_start;
+    Ok(first..first.saturating_add(i64::from(response.producer_id_len)))
 }
 
 #[cfg(test)]
@@ -97,18 +97,18 @@ mod tests {
 
     #[tokio::test]
     async fn concurrent_callers_share_one_request() {
-        let (of, asked) = (&ProducerIds::default(), &Cell::new(0));
-        let take = |answer: Option<Range<i64>>| async move {
+        let (pool, requests) = (&ProducerIds::default(), &Cell::new(0));
+        let take = |response: Option<Range<i64>>| async move {
             let allocate = async {
-                asked.set(asked.get() + 1);
+                requests.set(requests.get() + 1);
                 yield_now().await;
-                answer.ok_or(ProducerIdsError::Refused("none"))
+                response.ok_or(ProducerIdsError::Rejected("none"))
             };
-            of.take(allocate).await.ok()
+            pool.take(allocate).await.ok()
         };
         assert_eq!(join_all([None, None, None].map(take)).await, [None; 3]);
-        assert_eq!(asked.take(), 1, "a minute without controller is not a minute for each");
+        assert_eq!(requests.take(), 1, "a minute without controller is not a minute for each");
         let both = join_all([Some(5..7), None].map(take)).await;
-        assert_eq!((both, asked.take()), (vec![Some(5), Some(6)], 1));
+        assert_eq!((both, requests.take()), (vec![Some(5), Some(6)], 1));
     }
 }

@@ -44,7 +44,7 @@ pub enum RolesError {
 }
 
 impl Roles {
-    pub(crate) fn of(configs: &Configs) -> Self {
+    pub(crate) fn from_configs(configs: &Configs) -> Self {
         Self::parse(&configs.static_text(KEY))
     }
 

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use transport::SecurityProtocol;
 use transport::tls::HandshakeError;
 
-use login::Login;
+use login::SaslSession;
 
 /// The client on whose behalf a request is handled.
 #[derive(Debug, Clone)]
@@ -23,28 +23,28 @@ pub(crate) struct Identity {
     /// The client's address; for a forwarded request, that of the client that sent it first.
     pub(crate) peer: SocketAddr,
     pub(crate) principal: Principal,
-    pub(crate) proof: Proof,
-    pub(crate) pause: Arc<Pause>,
+    pub(crate) auth_method: AuthMethod,
+    pub(crate) pause: Arc<ThrottleDeadline>,
 }
 
 /// How a client authenticated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Proof {
+pub(crate) enum AuthMethod {
     /// Anonymous.
-    Nothing,
+    Anonymous,
     /// By a certificate, a password, or an identity provider's token.
     Credentials,
     /// By a delegation token of the principal.
     DelegationToken,
     /// An internal request, exempt from authorization and quotas.
-    ThisNode,
+    Internal,
 }
 
 /// The end of a connection's quota throttle (KIP-219).
 #[derive(Debug, Default)]
-pub(crate) struct Pause(Mutex<Option<Instant>>);
+pub(crate) struct ThrottleDeadline(Mutex<Option<Instant>>);
 
-impl Pause {
+impl ThrottleDeadline {
     /// Pauses the connection at least until `end`.
     pub(crate) fn extend_to(&self, end: Instant) {
         let mut until = self.0.lock();
@@ -62,7 +62,7 @@ impl Pause {
 pub(crate) struct Session {
     identity: Arc<Identity>,
     /// The SASL state, shared with deferred responses.
-    login: Option<Arc<Mutex<Login>>>,
+    login: Option<Arc<Mutex<SaslSession>>>,
     closing: Option<CloseReason>,
 }
 
@@ -78,22 +78,24 @@ impl Session {
     }
 
     /// Returns `false` until SASL first succeeds. Stricter size and time limits apply until then.
-    pub(crate) fn is_logged_in(&self) -> bool {
+    pub(crate) fn is_authenticated(&self) -> bool {
         self.login.as_ref().is_none_or(|login| login.lock().proved().is_some())
     }
 
-    pub(crate) fn login(&self) -> Option<&Arc<Mutex<Login>>> {
+    pub(crate) fn login(&self) -> Option<&Arc<Mutex<SaslSession>>> {
         self.login.as_ref()
     }
 
     /// Adopts the identity from the last SASL exchange.
-    pub(crate) fn take_up_login(&mut self) {
+    pub(crate) fn adopt_authenticated_identity(&mut self) {
         let Some(login) = self.login.as_deref().map(Mutex::lock) else { return };
         let Some(proved) = login.proved() else { return };
-        let proof = if proved.is_delegated { Proof::DelegationToken } else { Proof::Credentials };
-        if self.identity.proof != proof || self.identity.principal != proved.principal {
+        let auth_method =
+            if proved.is_delegated { AuthMethod::DelegationToken } else { AuthMethod::Credentials };
+        if self.identity.auth_method != auth_method || self.identity.principal != proved.principal {
             let principal = proved.principal.clone();
-            self.identity = Arc::new(Identity { principal, proof, ..(*self.identity).clone() });
+            self.identity =
+                Arc::new(Identity { principal, auth_method, ..(*self.identity).clone() });
         }
     }
 
@@ -111,21 +113,21 @@ impl Session {
 impl Identity {
     /// A client that has not authenticated.
     pub(crate) fn anonymous(listener: Str, protocol: SecurityProtocol, peer: SocketAddr) -> Self {
-        let (principal, proof) = (Principal::anonymous(), Proof::Nothing);
-        Self { listener, protocol, peer, principal, proof, pause: Arc::default() }
+        let (principal, auth_method) = (Principal::anonymous(), AuthMethod::Anonymous);
+        Self { listener, protocol, peer, principal, auth_method, pause: Arc::default() }
     }
 
     /// This node, for the requests that it makes to itself.
-    pub(crate) fn this_node(peer: SocketAddr) -> Self {
+    pub(crate) fn internal(peer: SocketAddr) -> Self {
         let anonymous = Self::anonymous(Str::default(), SecurityProtocol::Plaintext, peer);
-        Self { proof: Proof::ThisNode, ..anonymous }
+        Self { auth_method: AuthMethod::Internal, ..anonymous }
     }
 }
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CloseReason {
     #[error("closed by the client")]
-    ByClient,
+    ClientClosed,
     /// Nothing was sent for `connections.max.idle.ms`.
     #[error("idle for too long")]
     Idle,
@@ -141,10 +143,10 @@ pub(crate) enum CloseReason {
     Handshake(#[from] HandshakeError),
     /// The handshake or authentication timed out.
     #[error("the TLS handshake or authentication timed out")]
-    NoLogin,
+    AuthenticationTimeout,
     /// A connection that only watches or probes the port timed out.
     #[error("the client has sent nothing")]
-    Silent,
+    NoData,
     /// A partial frame timed out.
     #[error("the client has stopped in the middle of a request")]
     StalledFrame,
@@ -167,9 +169,9 @@ pub(crate) enum CloseReason {
     Malformed(#[from] DecodeError),
     /// The client is unauthenticated or its session expired.
     #[error("{0}")]
-    Login(&'static str),
+    Authentication(&'static str),
     #[error("API {api_key} version {api_version} is not served")]
-    NotServed {
+    UnsupportedApi {
         /// As sent.
         api_key: i16,
         /// As sent.
@@ -177,7 +179,7 @@ pub(crate) enum CloseReason {
     },
     /// A client has waited too long for this node to learn the ACLs.
     #[error("this node does not know the ACLs yet")]
-    AclsNotKnown,
+    AclsNotLoaded,
     /// The response could not be encoded, which is a bug of ours.
     #[error("cannot encode a response: {0}")]
     Response(#[from] EncodeError),

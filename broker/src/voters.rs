@@ -26,7 +26,7 @@ impl StaticVoters {
     ///
     /// # Errors
     /// If an entry is not `id@host:port` or an id is duplicated.
-    pub(crate) fn of(configs: &Configs) -> Result<Self, VotersError> {
+    pub(crate) fn from_configs(configs: &Configs) -> Result<Self, VotersError> {
         Self::parse(&configs.static_text(KEY))
     }
 
@@ -38,7 +38,7 @@ impl StaticVoters {
     fn parse(text: &str) -> Result<Self, VotersError> {
         let mut nodes: Vec<(i32, String, u16)> = Vec::new();
         for entry in text.split(',').map(str::trim).filter(|entry| !entry.is_empty()) {
-            let node = entry_of(entry).ok_or_else(|| VotersError(entry.to_owned()))?;
+            let node = parse_entry(entry).ok_or_else(|| VotersError(entry.to_owned()))?;
             if nodes.iter().any(|(id, ..)| *id == node.0) {
                 return Err(VotersError(entry.to_owned()));
             }
@@ -48,7 +48,7 @@ impl StaticVoters {
     }
 
     /// Returns whether this node is the sole voter.
-    pub(crate) fn is_only(&self, node_id: i32) -> bool {
+    pub(crate) fn is_sole_voter(&self, node_id: i32) -> bool {
         self.nodes.iter().all(|(id, ..)| *id == node_id)
     }
 
@@ -66,7 +66,7 @@ impl StaticVoters {
     }
 }
 
-fn entry_of(entry: &str) -> Option<(i32, String, u16)> {
+fn parse_entry(entry: &str) -> Option<(i32, String, u16)> {
     let (id, address) = entry.split_once('@')?;
     let (host, port) = address.rsplit_once(':')?;
     let host = host.trim_start_matches('[').trim_end_matches(']');
@@ -82,9 +82,9 @@ mod tests {
     fn parses_voters_and_reports_invalid_entries() {
         let voters = StaticVoters::parse("0@a:9092, 1@[::1]:9093").unwrap();
         assert_eq!(voters.addresses(), [(0, "a".into(), 9092), (1, "::1".into(), 9093)]);
-        assert!(!voters.is_only(0));
+        assert!(!voters.is_sole_voter(0));
         let alone = StaticVoters::parse("").unwrap();
-        assert!(alone.is_only(7));
+        assert!(alone.is_sole_voter(7));
         for bad in ["a:9092", "0@a", "0@:1", "-1@a:1", "0@a:1,0@b:1", "0@a:99999"] {
             assert!(StaticVoters::parse(bad).is_err(), "{bad}");
         }

@@ -10,33 +10,41 @@ use crate::context::Broker;
 use crate::session::RequestContext;
 
 /// An error code and its message.
-pub(super) type Refusal = (i16, Option<Str>);
+pub(super) type ApiError = (i16, Option<Str>);
 
-pub(super) const NO_AUTHORIZER: Refusal = (
+pub(super) const NO_AUTHORIZER: ApiError = (
     ErrorCode::SECURITY_DISABLED.0,
     Some(Str::from_static("No Authorizer is configured: set authorizer.class.name.")),
 );
 
-pub(super) fn invalid(why: String) -> Refusal {
-    (ErrorCode::INVALID_REQUEST.0, Some(why.into()))
+pub(super) fn invalid(reason: String) -> ApiError {
+    (ErrorCode::INVALID_REQUEST.0, Some(reason.into()))
 }
 
-pub(super) fn refused(error: AclError) -> Refusal {
+pub(super) fn acl_error(error: AclError) -> ApiError {
     (error.code().0, Some(error.to_string().into()))
 }
 
-pub(super) fn part<T>(what: &str, code: i8, of: fn(i8) -> Option<T>) -> Result<T, Refusal> {
-    of(code).ok_or_else(|| invalid(format!("{code} is not a valid ACL {what}")))
+pub(super) fn parse_code<T>(
+    what: &str,
+    code: i8,
+    from_code: fn(i8) -> Option<T>,
+) -> Result<T, ApiError> {
+    from_code(code).ok_or_else(|| invalid(format!("{code} is not a valid ACL {what}")))
 }
 
-pub(super) fn parse_filter(wire: &DeleteAclsFilter) -> Result<AclFilter, Refusal> {
-    fn or_any<T>(what: &str, code: i8, of: fn(i8) -> Option<T>) -> Result<Option<T>, Refusal> {
-        (code != ANY).then(|| part(what, code, of)).transpose()
+pub(super) fn parse_filter(wire: &DeleteAclsFilter) -> Result<AclFilter, ApiError> {
+    fn or_any<T>(
+        what: &str,
+        code: i8,
+        from_code: fn(i8) -> Option<T>,
+    ) -> Result<Option<T>, ApiError> {
+        (code != ANY).then(|| parse_code(what, code, from_code)).transpose()
     }
     let mut filter = AclFilter::any();
     filter.resource_type = or_any("resource type", wire.resource_type_filter, ResourceType::of)?;
     filter.resource_name = wire.resource_name_filter.clone().map(String::from);
-    filter.pattern = part("pattern type", wire.pattern_type_filter, PatternFilter::of)?;
+    filter.pattern = parse_code("pattern type", wire.pattern_type_filter, PatternFilter::of)?;
     filter.principal = wire.principal_filter.clone().map(String::from);
     filter.host = wire.host_filter.clone().map(String::from);
     filter.operation = or_any("operation", wire.operation, Operation::of)?;
@@ -51,7 +59,7 @@ pub(super) fn log_changes<'a>(
     api: ApiKey,
     acls: impl Iterator<Item = &'a Acl>,
 ) {
-    let Some(access) = Access::of(broker, ctx, api) else { return };
+    let Some(access) = Access::for_request(broker, ctx, api) else { return };
     for acl in acls {
         access.log_change(format_args!(
             "Acl:{:?} {} from {} to {:?} {:?}:{:?}:{}",

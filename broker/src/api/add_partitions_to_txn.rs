@@ -24,7 +24,7 @@ use crate::transactions::TransactionCoordinator;
 /// First version that brokers use among themselves.
 const FROM_BROKERS: i16 = 4;
 /// Timeout per transaction in a broker's batch, so a stuck write does not block the rest.
-const LONGEST_WAIT: Duration = Duration::from_secs(5);
+const MAX_WAIT: Duration = Duration::from_secs(5);
 
 pub(crate) async fn handle(
     transactions: &TransactionCoordinator,
@@ -34,8 +34,10 @@ pub(crate) async fn handle(
     version: i16,
 ) -> AddPartitionsToTxnResponse {
     if version >= FROM_BROKERS {
-        let results =
-            request.transactions.into_iter().map(|of| one(transactions, images, of, version));
+        let results = request
+            .transactions
+            .into_iter()
+            .map(|transaction| add_to_transaction(transactions, images, transaction, version));
         let results_by_transaction = join_all(results).await;
         return AddPartitionsToTxnResponse { results_by_transaction, ..Default::default() };
     }
@@ -47,11 +49,11 @@ pub(crate) async fn handle(
         topics: request.v3_and_below_topics,
     };
     let results_by_topic_v3_and_below =
-        one(transactions, images, transaction, version).await.topic_results;
+        add_to_transaction(transactions, images, transaction, version).await.topic_results;
     AddPartitionsToTxnResponse { results_by_topic_v3_and_below, ..Default::default() }
 }
 
-async fn one(
+async fn add_to_transaction(
     transactions: &TransactionCoordinator,
     images: &ImageCell,
     transaction: AddPartitionsToTxnTransaction,
@@ -63,15 +65,15 @@ async fn one(
         .iter()
         .flat_map(|topic| topic.partitions.iter().map(|index| (topic.name.clone(), *index)))
         .collect();
-    let codes = if let Some(refused) = refused(&images.load(), &partitions, version) {
-        refused
+    let codes = if let Some(errors) = validate_partitions(&images.load(), &partitions, version) {
+        errors
     } else if transaction.verify_only {
         transactions.verify_partitions(&id, producer, &partitions)
     } else {
         let client = TransactionVersion::of_add_partitions(version);
         let added = transactions.add_partitions(&id, producer, &partitions, client);
         let added =
-            if version >= FROM_BROKERS { within(LONGEST_WAIT, added).await } else { added.await };
+            if version >= FROM_BROKERS { with_timeout(MAX_WAIT, added).await } else { added.await };
         let code = added.err().unwrap_or(ErrorCode::NONE);
         vec![as_fenced(code, version >= 2); partitions.len()]
     };
@@ -79,16 +81,16 @@ async fn one(
 }
 
 /// Waits with a timeout. The write may still succeed, and a retry then finds it.
-async fn within(
-    longest: Duration,
+async fn with_timeout(
+    timeout: Duration,
     added: impl Future<Output = Result<(), ErrorCode>>,
 ) -> Result<(), ErrorCode> {
-    let added = tokio::time::timeout(longest, added).await;
+    let added = tokio::time::timeout(timeout, added).await;
     added.unwrap_or(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE))
 }
 
 /// Returns error codes if any partition is invalid, in which case none is added.
-fn refused(
+fn validate_partitions(
     image: &MetadataImage,
     partitions: &[TopicPartition],
     version: i16,
@@ -135,8 +137,8 @@ mod tests {
 
     #[tokio::test]
     async fn uncommitted_write_times_out() {
-        let late = within(Duration::ZERO, pending()).await;
+        let late = with_timeout(Duration::ZERO, pending()).await;
         assert_eq!(late, Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
-        assert_eq!(within(Duration::ZERO, ready(Ok(()))).await, Ok(()));
+        assert_eq!(with_timeout(Duration::ZERO, ready(Ok(()))).await, Ok(()));
     }
 }

@@ -4,7 +4,7 @@ use protocol::ErrorCode;
 use protocol::messages::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
 use quorum::controller::AllocateProducerIds;
 
-use super::refusal;
+use super::submit_error_response;
 use crate::cluster::ControllerHandle;
 use crate::image_cell::ImageCell;
 use crate::session::RequestContext;
@@ -22,7 +22,7 @@ pub(crate) async fn handle(
     if epoch.is_some_and(|epoch| epoch > request.broker_epoch) {
         return failed(ErrorCode::STALE_BROKER_EPOCH.0);
     }
-    match controller.submit_for_others(AllocateProducerIds).await {
+    match controller.submit_without_apply(AllocateProducerIds).await {
         Ok(Ok(block)) => AllocateProducerIdsResponse {
             producer_id_start: block.first,
             producer_id_len: block.len,
@@ -32,6 +32,6 @@ pub(crate) async fn handle(
             tracing::error!("{error}");
             failed(ErrorCode::UNKNOWN_SERVER_ERROR.0)
         }
-        Err(error) => failed(refusal(&error).0),
+        Err(error) => failed(submit_error_response(&error).0),
     }
 }

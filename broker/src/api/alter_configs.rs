@@ -16,28 +16,29 @@ pub(crate) async fn handle(
     request: AlterConfigsRequest,
     _version: i16,
 ) -> AlterConfigsResponse {
-    let changes = request.resources.iter().map(|asked| parse(asked, cluster.node_id)).collect();
+    let changes =
+        request.resources.iter().map(|requested| parse(requested, cluster.node_id)).collect();
     let results = alter(&cluster.controller, changes, request.validate_only).await;
     let responses = request
         .resources
         .into_iter()
         .zip(results)
-        .map(|(asked, (error_code, error_message))| AlterConfigsResourceResponse {
+        .map(|(requested, (error_code, error_message))| AlterConfigsResourceResponse {
             error_code,
             error_message,
-            resource_type: asked.resource_type,
-            resource_name: asked.resource_name,
+            resource_type: requested.resource_type,
+            resource_name: requested.resource_name,
         })
         .collect();
     AlterConfigsResponse { responses, ..Default::default() }
 }
 
-fn parse(asked: &AlterConfigsResource, node_id: i32) -> Result<Edit, ConfigError> {
-    let resource = resource::parse(asked.resource_type, &asked.resource_name, node_id)?;
+fn parse(requested: &AlterConfigsResource, node_id: i32) -> Result<Edit, ConfigError> {
+    let resource = resource::parse(requested.resource_type, &requested.resource_name, node_id)?;
     if resource == Resource::Loggers {
         return Err(ConfigError::Request("use IncrementalAlterConfigs for loggers".to_owned()));
     }
-    let changes = asked.configs.iter().map(|config| {
+    let changes = requested.configs.iter().map(|config| {
         let value = required(&config.name, config.value.as_deref());
         value.map(|value| (config.name.to_string(), ConfigOp::Set(value)))
     });

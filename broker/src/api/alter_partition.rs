@@ -6,7 +6,7 @@ use protocol::messages::{AlterPartitionRequest, AlterPartitionResponse};
 use quorum::controller::{AlterPartition, IsrChange, IsrError};
 use quorum::image::PartitionImage;
 
-use super::refusal;
+use super::submit_error_response;
 use crate::cluster::ControllerHandle;
 use crate::session::RequestContext;
 
@@ -26,13 +26,13 @@ pub(crate) async fn handle(
         broker_epoch: request.broker_epoch,
         partitions,
     };
-    match controller.submit_for_others(command).await {
-        Ok(Ok(answers)) => answer(&request, answers),
+    match controller.submit_without_apply(command).await {
+        Ok(Ok(results)) => build_response(&request, results),
         Ok(Err(stale)) => {
             tracing::warn!("rejected an ISR change: {stale}");
             failed(ErrorCode::STALE_BROKER_EPOCH.0)
         }
-        Err(error) => failed(refusal(&error).0),
+        Err(error) => failed(submit_error_response(&error).0),
     }
 }
 
@@ -56,23 +56,25 @@ fn changes(
     })
 }
 
-fn answer(
+fn build_response(
     request: &AlterPartitionRequest,
-    answers: Vec<Result<PartitionImage, IsrError>>,
+    results: Vec<Result<PartitionImage, IsrError>>,
 ) -> AlterPartitionResponse {
-    let mut answers = answers.into_iter();
+    let mut results = results.into_iter();
     let topics = request.topics.iter().map(|topic| {
-        let partitions = topic.partitions.iter().zip(&mut answers);
+        let partitions = topic.partitions.iter().zip(&mut results);
         TopicData {
             topic_id: topic.topic_id,
-            partitions: partitions.map(|(p, answer)| data(p.partition_index, answer)).collect(),
+            partitions: partitions
+                .map(|(p, result)| partition_data(p.partition_index, result))
+                .collect(),
         }
     });
     AlterPartitionResponse { topics: topics.collect(), ..Default::default() }
 }
 
-fn data(partition_index: i32, answer: Result<PartitionImage, IsrError>) -> PartitionData {
-    match answer {
+fn partition_data(partition_index: i32, result: Result<PartitionImage, IsrError>) -> PartitionData {
+    match result {
         Ok(state) => PartitionData {
             partition_index,
             leader_id: state.leader,

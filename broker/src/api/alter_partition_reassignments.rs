@@ -7,7 +7,7 @@ use protocol::messages::alter_partition_reassignments_response::{
 use protocol::messages::{AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse};
 use quorum::controller::{AlterReassignments, Reassignment};
 
-use super::refusal;
+use super::submit_error_response;
 use crate::cluster::ControllerHandle;
 use crate::session::RequestContext;
 
@@ -30,14 +30,14 @@ pub(crate) async fn handle(
     };
     let allow_replication_factor_change = request.allow_replication_factor_change;
     match controller.submit(command).await {
-        Ok(answers) => {
-            let mut answers = answers.into_iter();
+        Ok(outcomes) => {
+            let mut outcomes = outcomes.into_iter();
             let responses = request.topics.iter().map(|topic| {
-                let each = topic.partitions.iter().zip(&mut answers);
-                let partitions = each.map(|(partition, answer)| ReassignablePartitionResponse {
+                let each = topic.partitions.iter().zip(&mut outcomes);
+                let partitions = each.map(|(partition, outcome)| ReassignablePartitionResponse {
                     partition_index: partition.partition_index,
-                    error_code: answer.as_ref().map_or_else(|e| e.code().0, |()| 0),
-                    error_message: answer.err().map(|e| Str::from(e.to_string())),
+                    error_code: outcome.as_ref().map_or_else(|e| e.code().0, |()| 0),
+                    error_message: outcome.err().map(|e| Str::from(e.to_string())),
                 });
                 ReassignableTopicResponse {
                     name: topic.name.clone(),
@@ -51,7 +51,7 @@ pub(crate) async fn handle(
             }
         }
         Err(error) => {
-            let (error_code, error_message) = refusal(&error);
+            let (error_code, error_message) = submit_error_response(&error);
             AlterPartitionReassignmentsResponse {
                 allow_replication_factor_change,
                 error_code,

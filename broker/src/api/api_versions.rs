@@ -30,9 +30,9 @@ pub(crate) fn handle(
         return (0, ApiVersionsResponse { error_code, api_keys, ..Default::default() });
     };
     let version = ctx.api_version;
-    let named = is_software_name(&request.client_software_name)
+    let has_valid_software = is_software_name(&request.client_software_name)
         && is_software_name(&request.client_software_version);
-    if version >= SOFTWARE_VERSION && !named {
+    if version >= SOFTWARE_VERSION && !has_valid_software {
         let error_code = ErrorCode::INVALID_REQUEST.0;
         return (version, ApiVersionsResponse { error_code, ..Default::default() });
     }
@@ -46,10 +46,10 @@ pub(crate) fn handle(
         max_version_level: *level,
         min_version_level: *level,
     });
-    let known = quorum::features::SUPPORTED
+    let listed = quorum::features::SUPPORTED
         .iter()
         .filter(|feature| version >= WITH_LEVEL_0 || !feature.may_be_off);
-    let supported = known.map(|feature| SupportedFeatureKey {
+    let supported = listed.map(|feature| SupportedFeatureKey {
         name: Str::from(feature.name),
         min_version: if feature.may_be_off { 0 } else { feature.min },
         max_version: feature.max,

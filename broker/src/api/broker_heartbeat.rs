@@ -3,7 +3,7 @@
 use protocol::messages::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use quorum::controller::BrokerHeartbeat;
 
-use super::refusal;
+use super::submit_error_response;
 use crate::cluster::Cluster;
 use crate::session::RequestContext;
 
@@ -27,14 +27,14 @@ pub(crate) async fn handle(
         is_fenced: true,
         ..Default::default()
     };
-    match cluster.controller.submit_for_others(command).await {
-        Ok(Ok(answer)) => BrokerHeartbeatResponse {
-            is_caught_up: answer.is_caught_up,
-            is_fenced: answer.is_fenced,
-            should_shut_down: answer.should_shut_down,
+    match cluster.controller.submit_without_apply(command).await {
+        Ok(Ok(outcome)) => BrokerHeartbeatResponse {
+            is_caught_up: outcome.is_caught_up,
+            is_fenced: outcome.is_fenced,
+            should_shut_down: outcome.should_shut_down,
             ..Default::default()
         },
         Ok(Err(error)) => failed(error.code().0),
-        Err(error) => failed(refusal(&error).0),
+        Err(error) => failed(submit_error_response(&error).0),
     }
 }

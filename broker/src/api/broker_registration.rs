@@ -5,7 +5,7 @@ use protocol::{ErrorCode, Uuid};
 use quorum::controller::{RegisterBroker, RegisterWithEndpoints};
 use quorum::image::Endpoint;
 
-use super::refusal;
+use super::submit_error_response;
 use crate::cluster::Cluster;
 use crate::session::RequestContext;
 
@@ -42,14 +42,17 @@ pub(crate) async fn handle(
         features: features.collect(),
         now_ms: cluster.clock.monotonic_ms(),
     };
-    let endpoints = request.listeners.iter().map(|of| Endpoint::new(&of.name, &of.host, of.port));
+    let endpoints = request
+        .listeners
+        .iter()
+        .map(|listener| Endpoint::new(&listener.name, &listener.host, listener.port));
     let command = RegisterWithEndpoints::new(command, endpoints.collect());
-    match cluster.controller.submit_for_others(command).await {
+    match cluster.controller.submit_without_apply(command).await {
         Ok(Ok(broker_epoch)) => BrokerRegistrationResponse { broker_epoch, ..Default::default() },
         Ok(Err(error)) => {
             tracing::warn!(node = request.broker_id, "rejected a registration: {error}");
             failed(error.code().0)
         }
-        Err(error) => failed(refusal(&error).0),
+        Err(error) => failed(submit_error_response(&error).0),
     }
 }

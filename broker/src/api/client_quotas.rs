@@ -9,7 +9,7 @@ use protocol::{ErrorCode, Str};
 use quorum::controller::{AlterQuotas, QuotaChange};
 use security::quota::{Entity, Filter, Limits, QuotaError};
 
-use super::refusal;
+use super::submit_error_response;
 use crate::cluster::ControllerHandle;
 use crate::image_cell::ImageCell;
 use crate::session::RequestContext;
@@ -59,13 +59,13 @@ pub(crate) async fn alter(
     let changes: Vec<_> = request.entries.iter().map(change).collect();
     let valid = changes.iter().flatten().cloned().collect();
     let submitted = controller.submit(AlterQuotas::new(valid, request.validate_only)).await;
-    let mut answers = submitted.map(Vec::into_iter).map_err(|error| refusal(&error));
+    let mut results = submitted.map(Vec::into_iter).map_err(|error| submit_error_response(&error));
     let invalid = |error: QuotaError| (ErrorCode::INVALID_REQUEST.0, Some(message(&error)));
     let entries = request.entries.into_iter().zip(changes).map(|(entry, change)| {
-        let failure = match (change, &mut answers) {
+        let failure = match (change, &mut results) {
             (Err(error), _) => Some(invalid(error)),
-            (Ok(_), Ok(answers)) => answers.next().and_then(Result::err).map(invalid),
-            (Ok(_), Err(refused)) => Some(refused.clone()),
+            (Ok(_), Ok(results)) => results.next().and_then(Result::err).map(invalid),
+            (Ok(_), Err(error)) => Some(error.clone()),
         };
         let (error_code, error_message) = failure.unwrap_or_default();
         let parts = entry.entity.into_iter().map(|part| altered::EntityData {

@@ -21,7 +21,7 @@ pub(crate) async fn handle(
     if !broker.groups.serves_consumer_groups() {
         return unserved_consumer(ErrorCode::UNSUPPORTED_VERSION);
     }
-    let beat = ConsumerHeartbeat {
+    let heartbeat = ConsumerHeartbeat {
         request,
         version,
         fresh_member_id: Str::from(Uuid::from_random(fastrand::u128(..)).to_string()),
@@ -34,5 +34,5 @@ pub(crate) async fn handle(
             node.authorization.allows(&member, Describe, ResourceType::Topic, topic)
         })
     };
-    broker.groups.consumer_heartbeat(beat, is_visible).await
+    broker.groups.consumer_heartbeat(heartbeat, is_visible).await
 }

@@ -53,35 +53,35 @@ const PRODUCE: i16 = ApiKey::Produce as i16;
 /// COORDINATOR_NOT_AVAILABLE, with the reason.
 pub(super) async fn create(
     cluster: &Cluster,
-    of: &CoordinatorTopic,
+    spec: &CoordinatorTopic,
 ) -> Result<(), (ErrorCode, String)> {
-    let name = of.name;
-    let failed = |why: String| {
-        tracing::warn!(%why, "cannot create {name}");
-        (ErrorCode::COORDINATOR_NOT_AVAILABLE, format!("cannot create {name}: {why}"))
+    let name = spec.name;
+    let failed = |reason: String| {
+        tracing::warn!(%reason, "cannot create {name}");
+        (ErrorCode::COORDINATOR_NOT_AVAILABLE, format!("cannot create {name}: {reason}"))
     };
-    let factor = replication_factor(cluster, of.replication_factor).await;
+    let factor = replication_factor(cluster, spec.replication_factor).await;
     let request = CreateTopicsRequest {
-        topics: vec![of.topic(&cluster.configs, factor)],
+        topics: vec![spec.topic(&cluster.configs, factor)],
         timeout_ms: CREATE_TIMEOUT.as_millis() as i32,
         ..Default::default()
     };
-    let answer = to_controller::call(cluster, &request, CREATE_TIMEOUT).await;
-    let answer = answer.map_err(|e| failed(e.to_string()))?;
-    let code = answer.topics.first().map_or(ErrorCode::NONE, |topic| ErrorCode(topic.error_code));
+    let response = to_controller::call(cluster, &request, CREATE_TIMEOUT).await;
+    let response = response.map_err(|e| failed(e.to_string()))?;
+    let code = response.topics.first().map_or(ErrorCode::NONE, |topic| ErrorCode(topic.error_code));
     // A concurrent request may have created it.
     if code != ErrorCode::NONE && code != ErrorCode::TOPIC_ALREADY_EXISTS {
-        let message = answer.topics.into_iter().next().and_then(|topic| topic.error_message);
-        let mut why = message.map_or_else(String::new, |m| m.to_string());
+        let message = response.topics.into_iter().next().and_then(|topic| topic.error_message);
+        let mut reason = message.map_or_else(String::new, |m| m.to_string());
         if code == ErrorCode::INVALID_REPLICATION_FACTOR {
-            let key = of.replication_factor;
-            why.push_str(&format!(" Start the missing brokers, or lower {key}."));
+            let key = spec.replication_factor;
+            reason.push_str(&format!(" Start the missing brokers, or lower {key}."));
         }
-        return Err(failed(why));
+        return Err(failed(reason));
     }
-    let known = cluster.image.wait_for(|image| image.topic(name).is_some());
+    let visible = cluster.image.wait_for(|image| image.topic(name).is_some());
     // On timeout, the client retries.
-    tokio::time::timeout(CREATE_TIMEOUT, known).await.ok();
+    tokio::time::timeout(CREATE_TIMEOUT, visible).await.ok();
     Ok(())
 }
 
@@ -95,28 +95,30 @@ async fn replication_factor(cluster: &Cluster, key: &str) -> i16 {
     if cluster.configs.is_static(key) || registered >= usize::try_from(factor).unwrap_or(0) {
         return factor;
     }
-    let brokers = registered_or_to_come(cluster).await.max(1);
+    let brokers = expected_broker_count(cluster).await.max(1);
     factor.min(i16::try_from(brokers).unwrap_or(i16::MAX))
 }
 
 /// Counts registered brokers and those expected from current or planned quorum membership.
-async fn registered_or_to_come(cluster: &Cluster) -> usize {
+async fn expected_broker_count(cluster: &Cluster) -> usize {
     let image = cluster.image();
     let status = cluster.quorum.status().await;
     let voters = status.iter().flat_map(|status| &status.voters).map(|voter| voter.id);
     let missing: Vec<i32> = voters.filter(|id| image.broker(*id).is_none()).collect();
-    let roles = missing.iter().map(|id| is_controller_alone(cluster, *id));
-    let alone = join_all(roles).await.into_iter().filter(|alone| *alone).count();
+    let roles = missing.iter().map(|id| is_controller_only(cluster, *id));
+    let controller_only =
+        join_all(roles).await.into_iter().filter(|controller_only| *controller_only).count();
     let servers = cluster.configs.static_text("controller.quorum.bootstrap.servers");
     let servers = servers.split(',').filter(|server| !server.trim().is_empty()).count();
-    (image.brokers().len() + missing.len() - alone).max(servers.saturating_sub(alone))
+    (image.brokers().len() + missing.len() - controller_only)
+        .max(servers.saturating_sub(controller_only))
 }
 
 /// Returns whether the node is a dedicated controller, which never registers.
-async fn is_controller_alone(cluster: &Cluster, id: i32) -> bool {
+async fn is_controller_only(cluster: &Cluster, id: i32) -> bool {
     let request = ApiVersionsRequest::default();
-    let answer = cluster.peers.call(id, Channel::Control, 0, &request, ROLE_TIMEOUT).await;
-    answer.is_ok_and(|answer| answer.api_keys.iter().all(|api| api.api_key != PRODUCE))
+    let response = cluster.peers.call(id, Channel::Control, 0, &request, ROLE_TIMEOUT).await;
+    response.is_ok_and(|response| response.api_keys.iter().all(|api| api.api_key != PRODUCE))
 }
 
 impl CoordinatorTopic {

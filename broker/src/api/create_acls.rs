@@ -10,8 +10,8 @@ use quorum::controller::CreateAcls;
 use security::Principal;
 use security::acl::{Acl, Operation, PatternType, Permission, ResourceType};
 
-use super::acls::{NO_AUTHORIZER, Refusal, invalid, log_changes, part, refused};
-use super::refusal;
+use super::acls::{ApiError, NO_AUTHORIZER, acl_error, invalid, log_changes, parse_code};
+use super::submit_error_response;
 use crate::context::Broker;
 use crate::session::RequestContext;
 
@@ -21,17 +21,18 @@ pub(crate) async fn handle(
     request: CreateAclsRequest,
     _version: i16,
 ) -> CreateAclsResponse {
-    let parse = |acl| if broker.authorization.is_on() { parse(acl) } else { Err(NO_AUTHORIZER) };
+    let parse =
+        |acl| if broker.authorization.is_enabled() { parse(acl) } else { Err(NO_AUTHORIZER) };
     let mut acls: Vec<_> = request.creations.iter().map(parse).collect();
     let valid: Vec<_> = acls.iter().flatten().cloned().collect();
     let count = valid.len();
-    let answers: Vec<_> = match broker.cluster.controller.submit(CreateAcls(valid)).await {
-        Ok(answers) => answers.into_iter().map(|answer| answer.map_err(refused)).collect(),
-        Err(error) => vec![Err(refusal(&error)); count],
+    let results: Vec<_> = match broker.cluster.controller.submit(CreateAcls(valid)).await {
+        Ok(results) => results.into_iter().map(|result| result.map_err(acl_error)).collect(),
+        Err(error) => vec![Err(submit_error_response(&error)); count],
     };
-    for (acl, answer) in acls.iter_mut().filter(|acl| acl.is_ok()).zip(answers) {
-        if let Err(why) = answer {
-            *acl = Err(why);
+    for (acl, result) in acls.iter_mut().filter(|acl| acl.is_ok()).zip(results) {
+        if let Err(error) = result {
+            *acl = Err(error);
         }
     }
     log_changes(broker, ctx, ApiKey::CreateAcls, acls.iter().flatten());
@@ -42,17 +43,17 @@ pub(crate) async fn handle(
     CreateAclsResponse { results: results.collect(), ..Default::default() }
 }
 
-fn parse(wire: &AclCreation) -> Result<Acl, Refusal> {
+fn parse(wire: &AclCreation) -> Result<Acl, ApiError> {
     // The error would repeat the client's text, which may be too long for a message.
     let principal = wire.principal.parse::<Principal>();
-    let why = "a principal must have the form type:name, such as User:alice";
+    let error = "a principal must have the form type:name, such as User:alice";
     Ok(Acl {
-        resource_type: part("resource type", wire.resource_type, ResourceType::of)?,
+        resource_type: parse_code("resource type", wire.resource_type, ResourceType::of)?,
         resource_name: wire.resource_name.to_string(),
-        pattern_type: part("pattern type", wire.resource_pattern_type, PatternType::of)?,
-        principal: principal.map_err(|_| invalid(why.to_owned()))?,
+        pattern_type: parse_code("pattern type", wire.resource_pattern_type, PatternType::of)?,
+        principal: principal.map_err(|_| invalid(error.to_owned()))?,
         host: wire.host.to_string(),
-        operation: part("operation", wire.operation, Operation::of)?,
-        permission: part("permission", wire.permission_type, Permission::of)?,
+        operation: parse_code("operation", wire.operation, Operation::of)?,
+        permission: parse_code("permission", wire.permission_type, Permission::of)?,
     })
 }

@@ -8,8 +8,8 @@ use security::principal::USER;
 use security::token::DelegationToken;
 
 use super::delegation_tokens::{EXPIRY, FIRST_WITH_REQUESTER, check_client, key, period, submit};
+use crate::authentication::Authenticator;
 use crate::cluster::Cluster;
-use crate::login::Authenticator;
 use crate::session::RequestContext;
 
 pub(crate) async fn handle(
@@ -22,7 +22,7 @@ pub(crate) async fn handle(
     let requester = &ctx.identity.principal;
     let owner = owner(&request, requester);
     let created = create(cluster, auth, ctx, &request, &owner).await;
-    let mut response = created.unwrap_or_else(|code| refused(code.0, &owner));
+    let mut response = created.unwrap_or_else(|code| error_response(code.0, &owner));
     if version >= FIRST_WITH_REQUESTER {
         response.token_requester_principal_type = Str::copy(requester.kind());
         response.token_requester_principal_name = Str::copy(requester.name());
@@ -39,7 +39,7 @@ pub(crate) fn owner(request: &CreateDelegationTokenRequest, requester: &Principa
 }
 
 /// A response without a token.
-pub(crate) fn refused(error_code: i16, owner: &Principal) -> CreateDelegationTokenResponse {
+pub(crate) fn error_response(error_code: i16, owner: &Principal) -> CreateDelegationTokenResponse {
     CreateDelegationTokenResponse {
         error_code,
         principal_type: Str::copy(owner.kind()),
@@ -61,7 +61,8 @@ async fn create(
     let requester = &ctx.identity.principal;
     check_client(&ctx.identity)?;
     // Authenticated principals are always users, so a token of another type would impersonate one.
-    if owner.kind() != USER || request.renewers.iter().any(|of| of.principal_type != USER) {
+    if owner.kind() != USER || request.renewers.iter().any(|renewer| renewer.principal_type != USER)
+    {
         return Err(ErrorCode::INVALID_PRINCIPAL_TYPE);
     }
     let (key, now_ms) = (key(auth)?, cluster.clock.now_ms());
@@ -70,7 +71,11 @@ async fn create(
     let token = DelegationToken {
         owner: owner.clone(),
         requester: requester.clone(),
-        renewers: request.renewers.iter().map(|of| Principal::user(&of.principal_name)).collect(),
+        renewers: request
+            .renewers
+            .iter()
+            .map(|renewer| Principal::user(&renewer.principal_name))
+            .collect(),
         issued_ms: now_ms,
         expires_ms: now_ms,
         max_ms: now_ms.saturating_add(lifetime_ms),
@@ -83,6 +88,6 @@ async fn create(
         max_timestamp_ms: token.max_ms,
         hmac: key.hmac(&id).into(),
         token_id: Str::from(id),
-        ..refused(0, owner)
+        ..error_response(0, owner)
     })
 }

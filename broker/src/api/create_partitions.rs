@@ -5,7 +5,7 @@ use protocol::messages::create_partitions_response::CreatePartitionsTopicResult;
 use protocol::messages::{CreatePartitionsRequest, CreatePartitionsResponse};
 use quorum::controller::{CreatePartitions, MorePartitions};
 
-use super::refusal;
+use super::submit_error_response;
 use crate::cluster::ControllerHandle;
 use crate::session::RequestContext;
 
@@ -26,10 +26,10 @@ pub(crate) async fn handle(
     let command =
         CreatePartitions { topics: topics.collect(), validate_only: request.validate_only };
     let results = match controller.submit(command).await {
-        Ok(answers) => names
+        Ok(outcomes) => names
             .into_iter()
-            .zip(answers)
-            .map(|(name, answer)| match answer {
+            .zip(outcomes)
+            .map(|(name, outcome)| match outcome {
                 Ok(_) => CreatePartitionsTopicResult { name, ..Default::default() },
                 Err(error) => CreatePartitionsTopicResult {
                     name,
@@ -39,7 +39,7 @@ pub(crate) async fn handle(
             })
             .collect(),
         Err(error) => {
-            let (error_code, error_message) = refusal(&error);
+            let (error_code, error_message) = submit_error_response(&error);
             let failed = |name| CreatePartitionsTopicResult {
                 name,
                 error_code,

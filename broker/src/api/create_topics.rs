@@ -6,7 +6,7 @@ use protocol::messages::create_topics_response::{CreatableTopicConfigs, Creatabl
 use protocol::messages::{CreateTopicsRequest, CreateTopicsResponse};
 use quorum::controller::{CreateTopicError, CreateTopics, CreatedTopic, NewTopic};
 
-use super::refusal;
+use super::submit_error_response;
 use crate::cluster::Cluster;
 use crate::config::{Configs, Update, topic_configs};
 use crate::image_cell::ImageCell;
@@ -22,13 +22,13 @@ pub(crate) async fn handle(
     let topics = request.topics.iter().map(new_topic).collect();
     let command = CreateTopics { topics, validate_only: request.validate_only };
     let topics = match cluster.controller.submit(command).await {
-        Ok(answers) => names
+        Ok(outcomes) => names
             .into_iter()
-            .zip(answers)
-            .map(|(name, answer)| result(&cluster.image, &cluster.configs, name, answer))
+            .zip(outcomes)
+            .map(|(name, outcome)| result(&cluster.image, &cluster.configs, name, outcome))
             .collect(),
         Err(error) => {
-            let (error_code, error_message) = refusal(&error);
+            let (error_code, error_message) = submit_error_response(&error);
             let failed = |name| CreatableTopicResult {
                 name,
                 error_code,
@@ -63,9 +63,9 @@ fn result(
     images: &ImageCell,
     configs: &Configs,
     name: Str,
-    answer: Result<CreatedTopic, CreateTopicError>,
+    outcome: Result<CreatedTopic, CreateTopicError>,
 ) -> CreatableTopicResult {
-    match answer {
+    match outcome {
         Ok(created) => CreatableTopicResult {
             name,
             topic_id: created.topic_id,

@@ -9,11 +9,11 @@ use quorum::controller::{ChangeToken, Command};
 use security::Principal;
 use security::token::TokenKey;
 
-use super::refusal;
+use super::submit_error_response;
+use crate::authentication::Authenticator;
 use crate::cluster::{Cluster, ControllerHandle};
 use crate::config::Configs;
-use crate::login::Authenticator;
-use crate::session::{Identity, Proof, RequestContext};
+use crate::session::{AuthMethod, Identity, RequestContext};
 
 pub(super) const EXPIRY: &str = "delegation.token.expiry.time.ms";
 /// First response version with the token's requester.
@@ -28,7 +28,7 @@ pub(crate) async fn renew(
 ) -> RenewDelegationTokenResponse {
     let period_ms = period(&cluster.configs, EXPIRY, request.renew_period_ms);
     let (error_code, expiry_timestamp_ms) =
-        fields(change(cluster, auth, ctx, &request.hmac, period_ms).await);
+        response_fields(change(cluster, auth, ctx, &request.hmac, period_ms).await);
     RenewDelegationTokenResponse { error_code, expiry_timestamp_ms, ..Default::default() }
 }
 
@@ -41,11 +41,11 @@ pub(crate) async fn expire(
 ) -> ExpireDelegationTokenResponse {
     let period_ms = request.expiry_time_period_ms;
     let (error_code, expiry_timestamp_ms) =
-        fields(change(cluster, auth, ctx, &request.hmac, period_ms).await);
+        response_fields(change(cluster, auth, ctx, &request.hmac, period_ms).await);
     ExpireDelegationTokenResponse { error_code, expiry_timestamp_ms, ..Default::default() }
 }
 
-fn fields(expiry: Result<i64, ErrorCode>) -> (i16, i64) {
+fn response_fields(expiry: Result<i64, ErrorCode>) -> (i16, i64) {
     expiry.map_or_else(|code| (code.0, -1), |ms| (0, ms))
 }
 
@@ -66,18 +66,19 @@ async fn change(
 
 /// Requires primary credentials, so that a token cannot renew itself.
 pub(crate) fn check_client(client: &Identity) -> Result<(), ErrorCode> {
-    let is_known = client.proof == Proof::Credentials && client.principal != Principal::anonymous();
-    is_known.then_some(()).ok_or(ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
+    let is_authenticated =
+        client.auth_method == AuthMethod::Credentials && client.principal != Principal::anonymous();
+    is_authenticated.then_some(()).ok_or(ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
 }
 
 pub(super) fn key(auth: &Authenticator) -> Result<&TokenKey, ErrorCode> {
-    auth.logins.token_key.as_ref().ok_or(ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED)
+    auth.sasl.token_key.as_ref().ok_or(ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED)
 }
 
 /// Returns the configured period, or the requested one if shorter.
-pub(super) fn period(configs: &Configs, config: &str, asked_ms: i64) -> i64 {
-    let longest = configs.static_long(config);
-    if asked_ms > 0 { asked_ms.min(longest) } else { longest }
+pub(super) fn period(configs: &Configs, config: &str, requested_ms: i64) -> i64 {
+    let max_ms = configs.static_long(config);
+    if requested_ms > 0 { requested_ms.min(max_ms) } else { max_ms }
 }
 
 pub(super) async fn submit<C, T>(controller: &ControllerHandle, command: C) -> Result<T, ErrorCode>
@@ -85,5 +86,5 @@ where
     C: Command<Answer = Result<T, ErrorCode>> + Send + 'static,
     T: Send + 'static,
 {
-    controller.submit(command).await.map_err(|error| ErrorCode(refusal(&error).0))?
+    controller.submit(command).await.map_err(|error| ErrorCode(submit_error_response(&error).0))?
 }

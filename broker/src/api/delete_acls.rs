@@ -8,8 +8,8 @@ use protocol::{ApiKey, Str};
 use quorum::controller::DeleteAcls;
 use security::acl::Acl;
 
-use super::acls::{NO_AUTHORIZER, log_changes, parse_filter, refused};
-use super::refusal;
+use super::acls::{NO_AUTHORIZER, acl_error, log_changes, parse_filter};
+use super::submit_error_response;
 use crate::context::Broker;
 use crate::session::RequestContext;
 
@@ -20,21 +20,23 @@ pub(crate) async fn handle(
     _version: i16,
 ) -> DeleteAclsResponse {
     let parse = |filter| {
-        if broker.authorization.is_on() { parse_filter(filter) } else { Err(NO_AUTHORIZER) }
+        if broker.authorization.is_enabled() { parse_filter(filter) } else { Err(NO_AUTHORIZER) }
     };
     let filters: Vec<_> = request.filters.iter().map(parse).collect();
-    let answer = broker
+    let result = broker
         .cluster
         .controller
         .submit(DeleteAcls(filters.iter().flatten().cloned().collect()))
         .await;
-    let answer = answer.map_err(|error| refusal(&error)).and_then(|answer| answer.map_err(refused));
-    log_changes(broker, ctx, ApiKey::DeleteAcls, answer.iter().flatten().flatten());
+    let result = result
+        .map_err(|error| submit_error_response(&error))
+        .and_then(|result| result.map_err(acl_error));
+    log_changes(broker, ctx, ApiKey::DeleteAcls, result.iter().flatten().flatten());
     // One list for each valid filter, in their order.
-    let mut deleted = answer.map(Vec::into_iter);
+    let mut deleted = result.map(Vec::into_iter);
     let results = filters.into_iter().map(|filter| {
-        let acls =
-            filter.and_then(|_| deleted.as_mut().map(Iterator::next).map_err(|why| why.clone()));
+        let acls = filter
+            .and_then(|_| deleted.as_mut().map(Iterator::next).map_err(|error| error.clone()));
         let matching_acls = acls.iter().flatten().flatten().map(matching).collect();
         let (error_code, error_message) = acls.err().unwrap_or_default();
         DeleteAclsFilterResult { error_code, error_message, matching_acls }

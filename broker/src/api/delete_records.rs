@@ -31,16 +31,16 @@ pub(crate) async fn handle(
     let mut topics = Vec::with_capacity(request.topics.len());
     for topic in request.topics {
         let hosted = view.by_name(&topic.name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
-        let partitions = topic.partitions.iter().map(|wanted| {
-            let moved = hosted.and_then(|topic| topic.partition(wanted.partition_index)).and_then(
-                |partition| {
-                    let start = partition.delete_records(wanted.offset)?;
+        let partitions = topic.partitions.iter().map(|requested| {
+            let moved = hosted
+                .and_then(|topic| topic.partition(requested.partition_index))
+                .and_then(|partition| {
+                    let start = partition.delete_records(requested.offset)?;
                     changed = true;
                     Ok(start)
-                },
-            );
+                });
             DeleteRecordsPartitionResult {
-                partition_index: wanted.partition_index,
+                partition_index: requested.partition_index,
                 low_watermark: moved.unwrap_or(-1),
                 error_code: moved.err().unwrap_or(ErrorCode::NONE).0,
             }
@@ -48,7 +48,7 @@ pub(crate) async fn handle(
         let partitions = partitions.collect();
         topics.push(DeleteRecordsTopicResult { partitions, name: topic.name });
     }
-    if changed && !make_durable(broker).await {
+    if changed && !checkpoint_log_start_offsets(broker).await {
         let partitions = topics.iter_mut().flat_map(|topic| &mut topic.partitions);
         for partition in partitions.filter(|p| p.error_code == ErrorCode::NONE.0) {
             partition.error_code = ErrorCode::KAFKA_STORAGE_ERROR.0;
@@ -72,10 +72,10 @@ async fn wait_for_followers(
     let is_alive = |id: i32| images.load().is_active(id);
     for topic in topics {
         let Some(hosted) = view.by_name(&topic.name) else { continue };
-        let good = topic.partitions.iter_mut().filter(|p| p.error_code == ErrorCode::NONE.0);
-        for result in good {
+        let succeeded = topic.partitions.iter_mut().filter(|p| p.error_code == ErrorCode::NONE.0);
+        for result in succeeded {
             let Ok(partition) = hosted.partition(result.partition_index) else { continue };
-            let deleted = partition.deleted_everywhere(result.low_watermark, is_alive);
+            let deleted = partition.wait_for_low_watermark(result.low_watermark, is_alive);
             match tokio::time::timeout_at(deadline, deleted).await {
                 Ok(Ok(low_watermark)) => result.low_watermark = low_watermark,
                 Ok(Err(code)) => result.error_code = code.0,
@@ -85,9 +85,10 @@ async fn wait_for_followers(
     }
 }
 
-async fn make_durable(broker: &Arc<Broker>) -> bool {
+async fn checkpoint_log_start_offsets(broker: &Arc<Broker>) -> bool {
     let broker = Arc::clone(broker);
-    let written = tokio::task::spawn_blocking(move || broker.partitions.checkpoint_starts()).await;
+    let written =
+        tokio::task::spawn_blocking(move || broker.partitions.checkpoint_log_start_offsets()).await;
     match written {
         Ok(Ok(())) => true,
         Ok(Err(error)) => {

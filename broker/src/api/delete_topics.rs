@@ -6,7 +6,7 @@ use protocol::messages::{DeleteTopicsRequest, DeleteTopicsResponse};
 use protocol::{Str, Uuid};
 use quorum::controller::{DeleteTopics, TopicRef};
 
-use super::refusal;
+use super::submit_error_response;
 use crate::cluster::ControllerHandle;
 use crate::session::RequestContext;
 
@@ -23,23 +23,23 @@ pub(crate) async fn handle(
         .chain(request.topic_names.into_iter().map(|name| TopicRef::Name(name.to_string())))
         .collect();
     let responses = match controller.submit(DeleteTopics { topics: topics.clone() }).await {
-        Ok(answers) => topics
+        Ok(outcomes) => topics
             .iter()
-            .zip(answers)
-            .map(|(asked, answer)| match answer {
+            .zip(outcomes)
+            .map(|(requested, outcome)| match outcome {
                 Ok((name, topic_id)) => DeletableTopicResult {
                     name: Some(Str::from(name)),
                     topic_id,
                     ..Default::default()
                 },
                 Err(error) => {
-                    failed(asked, error.code().into(), Some(Str::from(error.to_string())))
+                    failed(requested, error.code().into(), Some(Str::from(error.to_string())))
                 }
             })
             .collect(),
         Err(error) => {
-            let (code, message) = refusal(&error);
-            topics.iter().map(|asked| failed(asked, code, message.clone())).collect()
+            let (code, message) = submit_error_response(&error);
+            topics.iter().map(|requested| failed(requested, code, message.clone())).collect()
         }
     };
     DeleteTopicsResponse { responses, ..Default::default() }
@@ -53,8 +53,12 @@ fn by_name_or_id(state: DeleteTopicState) -> TopicRef {
 }
 
 /// Builds an error result that identifies the topic as the client did.
-fn failed(asked: &TopicRef, error_code: i16, error_message: Option<Str>) -> DeletableTopicResult {
-    let (name, topic_id) = match asked {
+fn failed(
+    requested: &TopicRef,
+    error_code: i16,
+    error_message: Option<Str>,
+) -> DeletableTopicResult {
+    let (name, topic_id) = match requested {
         TopicRef::Name(name) => (Some(Str::from(name.clone())), Uuid::ZERO),
         TopicRef::Id(id) => (None, *id),
     };

@@ -6,7 +6,7 @@ use protocol::messages::describe_acls_response::{AclDescription, DescribeAclsRes
 use protocol::messages::{DescribeAclsRequest, DescribeAclsResponse};
 use security::acl::Acl;
 
-use super::acls::{NO_AUTHORIZER, Refusal, parse_filter};
+use super::acls::{ApiError, NO_AUTHORIZER, parse_filter};
 use crate::authorization::Authorization;
 use crate::image_cell::ImageCell;
 use crate::session::RequestContext;
@@ -30,8 +30,8 @@ fn describe(
     images: &ImageCell,
     authorization: &Authorization,
     request: DescribeAclsRequest,
-) -> Result<Vec<DescribeAclsResource>, Refusal> {
-    if !authorization.is_on() {
+) -> Result<Vec<DescribeAclsResource>, ApiError> {
+    if !authorization.is_enabled() {
         return Err(NO_AUTHORIZER);
     }
     let filter = parse_filter(&DeleteAclsFilter {

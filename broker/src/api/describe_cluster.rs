@@ -22,7 +22,7 @@ pub(crate) async fn handle(
     request: DescribeClusterRequest,
     version: i16,
 ) -> DescribeClusterResponse {
-    if !broker.is_broker_to(&ctx.identity) {
+    if !broker.acts_as_broker_for(&ctx.identity) {
         return controllers(&broker.cluster, &broker.listeners, &request, version).await;
     }
     if version >= 1 && request.endpoint_type != BROKERS {
@@ -79,7 +79,7 @@ async fn controllers(
     }
     let status = cluster.quorum.status().await;
     let voters = status.iter().flat_map(|status| &status.voters);
-    let located = voters.filter_map(|voter| {
+    let nodes = voters.filter_map(|voter| {
         let (host, port) = address(cluster, listeners, voter.id)?;
         Some(DescribeClusterBroker {
             broker_id: voter.id,
@@ -92,7 +92,7 @@ async fn controllers(
         endpoint_type: CONTROLLERS,
         cluster_id: cluster.id.clone(),
         controller_id: cluster.quorum.leader().node_id.unwrap_or(-1),
-        brokers: located.collect(),
+        brokers: nodes.collect(),
         ..Default::default()
     }
 }
@@ -100,7 +100,7 @@ async fn controllers(
 /// Returns the quorum address of any node, including this one.
 pub(super) fn address(cluster: &Cluster, listeners: &Listeners, node: i32) -> Option<(Str, u16)> {
     if node == cluster.node_id {
-        return Some(listeners.of_quorum().advertised.clone());
+        return Some(listeners.quorum_listener().advertised.clone());
     }
     cluster.controllers.address(node).map(|(host, port)| (Str::from(host), port))
 }
@@ -111,6 +111,8 @@ pub(super) fn voter_address(
     listeners: &Listeners,
     node: i32,
 ) -> Option<(Str, u16)> {
-    let said = cluster.controllers.first_place(node).filter(|_| node != cluster.node_id);
-    said.map(|(host, port)| (Str::from(host), port)).or_else(|| address(cluster, listeners, node))
+    let reported = cluster.controllers.preferred_address(node).filter(|_| node != cluster.node_id);
+    reported
+        .map(|(host, port)| (Str::from(host), port))
+        .or_else(|| address(cluster, listeners, node))
 }

@@ -16,7 +16,7 @@ use super::resource::{self, Resource};
 use crate::cluster::Cluster;
 use crate::config::{
     ConfigDef, Configs, Entry, Kind, Source, Update, broker_configs, client_metrics, group_configs,
-    listener_config, topic_configs, without_effect,
+    ignored, listener_config, topic_configs,
 };
 use crate::loggers;
 use crate::session::RequestContext;
@@ -32,8 +32,8 @@ pub(crate) async fn handle(
     let results = request
         .resources
         .iter()
-        .map(|asked| {
-            let (error, configs) = match describe(cluster, &image, asked, synonyms, docs) {
+        .map(|requested| {
+            let (error, configs) = match describe(cluster, &image, requested, synonyms, docs) {
                 Ok(found) => (None, found),
                 Err(error) => (Some(error), Vec::new()),
             };
@@ -41,8 +41,8 @@ pub(crate) async fn handle(
             DescribeConfigsResult {
                 error_code: code.into(),
                 error_message: Some(Str::from(message)).filter(|text| !text.is_empty()),
-                resource_type: asked.resource_type,
-                resource_name: asked.resource_name.clone(),
+                resource_type: requested.resource_type,
+                resource_name: requested.resource_name.clone(),
                 configs,
             }
         })
@@ -54,7 +54,7 @@ struct Described {
     name: Str,
     def: &'static ConfigDef,
     /// The reason the config has no effect, if any.
-    without_effect: Option<&'static str>,
+    ignored: Option<&'static str>,
     value: Option<String>,
     /// Values in order of precedence.
     entries: Vec<Entry>,
@@ -63,18 +63,20 @@ struct Described {
 fn describe(
     cluster: &Cluster,
     image: &MetadataImage,
-    asked: &DescribeConfigsResource,
+    requested: &DescribeConfigsResource,
     synonyms: bool,
     docs: bool,
 ) -> Result<Vec<DescribeConfigsResourceResult>, (ErrorCode, String)> {
     // A missing or empty list selects all keys.
-    let keys: HashSet<&str> = asked.configuration_keys.iter().flatten().map(|key| &**key).collect();
-    let wanted = |name: &str| keys.is_empty() || keys.contains(name);
-    let resource = resource::parse(asked.resource_type, &asked.resource_name, cluster.node_id)
-        .map_err(|error| (error.code(), error.to_string()))?;
+    let keys: HashSet<&str> =
+        requested.configuration_keys.iter().flatten().map(|key| &**key).collect();
+    let is_requested = |name: &str| keys.is_empty() || keys.contains(name);
+    let resource =
+        resource::parse(requested.resource_type, &requested.resource_name, cluster.node_id)
+            .map_err(|error| (error.code(), error.to_string()))?;
     let described = match resource {
         Resource::Configs(resource) => {
-            let mut described = configs(cluster, image, &resource, |def| wanted(def.name))?;
+            let mut described = configs(cluster, image, &resource, |def| is_requested(def.name))?;
             described.extend(listener_overrides(image, &resource));
             described
         }
@@ -82,40 +84,35 @@ fn describe(
         Resource::Loggers => {
             return Ok(loggers::levels()
                 .into_iter()
-                .filter(|(name, _)| wanted(name))
+                .filter(|(name, _)| is_requested(name))
                 .map(logger)
                 .collect());
         }
     };
-    let described = described.into_iter().filter(|one| wanted(&one.name));
-    Ok(described.map(|one| one.into_result(synonyms, docs)).collect())
+    let described = described.into_iter().filter(|config| is_requested(&config.name));
+    Ok(described.map(|config| config.into_result(synonyms, docs)).collect())
 }
 
 fn configs(
     cluster: &Cluster,
     image: &MetadataImage,
     resource: &ConfigResource,
-    wanted: impl Fn(&&'static ConfigDef) -> bool,
+    is_requested: impl Fn(&&'static ConfigDef) -> bool,
 ) -> Result<Vec<Described>, (ErrorCode, String)> {
     let configs = &cluster.configs;
     match resource {
         ConfigResource::Topic(name) => {
             let missing = || (missing_topic(name), format!("The topic '{name}' does not exist."));
             let topic = image.topic(name).ok_or_else(missing)?;
-            let one = |def| {
-                Described::new(
-                    def,
-                    without_effect::of_topic,
-                    configs.explain_topic(image, topic, def),
-                )
+            let describe_one = |def| {
+                Described::new(def, ignored::for_topic, configs.explain_topic(image, topic, def))
             };
-            Ok(topic_configs().filter(wanted).map(one).collect())
+            Ok(topic_configs().filter(is_requested).map(describe_one).collect())
         }
         ConfigResource::Broker(Some(id)) if *id == cluster.node_id => {
-            let one = |def| {
-                Described::new(def, without_effect::of_broker, configs.explain_broker(image, def))
-            };
-            Ok(broker_configs().filter(wanted).map(one).collect())
+            let describe_one =
+                |def| Described::new(def, ignored::for_broker, configs.explain_broker(image, def));
+            Ok(broker_configs().filter(is_requested).map(describe_one).collect())
         }
         ConfigResource::Broker(Some(id)) => {
             let message =
@@ -123,20 +120,20 @@ fn configs(
             Err((ErrorCode::INVALID_REQUEST, message))
         }
         ConfigResource::Broker(None) => {
-            let one = |def| {
+            let describe_one = |def| {
                 let entry = Configs::explain_all_brokers(image, def)?;
-                Some(Described::single(def, without_effect::of_broker, entry.value, entry.source))
+                Some(Described::single(def, ignored::for_broker, entry.value, entry.source))
             };
-            Ok(broker_configs().filter(wanted).filter_map(one).collect())
+            Ok(broker_configs().filter(is_requested).filter_map(describe_one).collect())
         }
         ConfigResource::Group(id) if id.is_empty() => {
             Err((ErrorCode::INVALID_REQUEST, "the resource name must be a group id".to_owned()))
         }
         ConfigResource::Group(id) => {
-            let one = |def| {
-                Described::new(def, without_effect::of_group, configs.explain_group(image, id, def))
+            let describe_one = |def| {
+                Described::new(def, ignored::for_group, configs.explain_group(image, id, def))
             };
-            Ok(group_configs().filter(wanted).map(one).collect())
+            Ok(group_configs().filter(is_requested).map(describe_one).collect())
         }
     }
 }
@@ -148,24 +145,24 @@ fn listener_overrides(image: &MetadataImage, resource: &ConfigResource) -> Vec<D
         ConfigResource::Broker(None) => Source::DynamicDefaultBroker,
         _ => return Vec::new(),
     };
-    let one = |(key, value): (&String, &String)| {
+    let describe_one = |(key, value): (&String, &String)| {
         let (def, value) = (listener_config(key)?, Some(value.clone()));
-        let described = Described::single(def, without_effect::of_broker, value, source);
+        let described = Described::single(def, ignored::for_broker, value, source);
         Some(Described { name: key.into(), ..described })
     };
-    image.configs(resource).into_iter().flatten().filter_map(one).collect()
+    image.configs(resource).into_iter().flatten().filter_map(describe_one).collect()
 }
 
 fn subscription(image: &MetadataImage, name: &str) -> Vec<Described> {
-    let one = |def: &'static ConfigDef| {
+    let describe_one = |def: &'static ConfigDef| {
         let (value, source) =
             match image.client_metrics().get(name).and_then(|all| all.get(def.name)) {
                 Some(value) => (Some(value.clone()), Source::ClientMetrics),
                 None => (def.default.map(str::to_owned), Source::Default),
             };
-        Described::single(def, |_| Some(client_metrics::WITHOUT_EFFECT), value, source)
+        Described::single(def, |_| Some(client_metrics::IGNORED_REASON), value, source)
     };
-    client_metrics::CONFIGS.iter().map(one).collect()
+    client_metrics::CONFIGS.iter().map(describe_one).collect()
 }
 
 fn logger((name, level): (String, String)) -> DescribeConfigsResourceResult {
@@ -178,21 +175,21 @@ fn logger((name, level): (String, String)) -> DescribeConfigsResourceResult {
 }
 
 /// Returns the reason that a key has no effect, if any.
-type WithoutEffect = fn(&str) -> Option<&'static str>;
+type IgnoredReasonFn = fn(&str) -> Option<&'static str>;
 
 impl Described {
     fn new(
         def: &'static ConfigDef,
-        reason: WithoutEffect,
+        reason: IgnoredReasonFn,
         (value, entries): (Option<String>, Vec<Entry>),
     ) -> Self {
-        Self { name: def.name.into(), def, without_effect: reason(def.name), value, entries }
+        Self { name: def.name.into(), def, ignored: reason(def.name), value, entries }
     }
 
     /// Describes a value that has no fallbacks.
     fn single(
         def: &'static ConfigDef,
-        reason: WithoutEffect,
+        reason: IgnoredReasonFn,
         value: Option<String>,
         source: Source,
     ) -> Self {
@@ -201,7 +198,7 @@ impl Described {
 
     fn into_result(self, synonyms: bool, docs: bool) -> DescribeConfigsResourceResult {
         let hidden = self.def.is_sensitive();
-        let shown = |value: Option<String>| {
+        let displayed = |value: Option<String>| {
             value.filter(|_| !hidden).map(|value| self.def.canonical(&value).into())
         };
         let source = self.entries.first().map_or(Source::Default, |entry| entry.source);
@@ -209,26 +206,26 @@ impl Described {
         let entries = self.entries.into_iter().filter(|entry| synonyms && entry.value.is_some());
         DescribeConfigsResourceResult {
             name: self.name,
-            value: shown(self.value),
+            value: displayed(self.value),
             read_only: self.def.update == Update::ReadOnly,
             config_source: source as i8,
             is_sensitive: hidden,
             synonyms: entries
                 .map(|entry| DescribeConfigsSynonym {
                     name: Str::from(entry.name),
-                    value: shown(entry.value),
+                    value: displayed(entry.value),
                     source: entry.source as i8,
                 })
                 .collect(),
             config_type: type_number(self.def.kind),
-            documentation: docs.then(|| documentation(self.def, self.without_effect)),
+            documentation: docs.then(|| documentation(self.def, self.ignored)),
         }
     }
 }
 
 /// Returns Kafka's documentation, prefixed with the reason if the config has no effect.
-fn documentation(def: &ConfigDef, without_effect: Option<&str>) -> Str {
-    match without_effect {
+fn documentation(def: &ConfigDef, ignored: Option<&str>) -> Str {
+    match ignored {
         Some(reason) => Str::from(format!("Has no effect in Vltava: {reason} {}", def.doc)),
         None => Str::from(def.doc),
     }

@@ -11,8 +11,8 @@ use security::Principal;
 use security::token::{DelegationToken, TokenKey};
 
 use super::delegation_tokens::{FIRST_WITH_REQUESTER, check_client, key};
+use crate::authentication::Authenticator;
 use crate::image_cell::ImageCell;
-use crate::login::Authenticator;
 use crate::session::RequestContext;
 
 pub(crate) async fn handle(
@@ -30,14 +30,17 @@ pub(crate) async fn handle(
         }
     };
     let owners: Option<HashSet<Principal>> = request.owners.map(|owners| {
-        owners.iter().map(|of| Principal::new(&of.principal_type, &of.principal_name)).collect()
+        owners
+            .iter()
+            .map(|principal| Principal::new(&principal.principal_type, &principal.principal_name))
+            .collect()
     });
-    let is_wanted = |token: &DelegationToken| {
-        let mut concerned = token.renewers.iter().chain([&token.owner, &token.requester]);
-        owners.as_ref().is_none_or(|owners| concerned.any(|one| owners.contains(one)))
+    let is_requested = |token: &DelegationToken| {
+        let mut principals = token.renewers.iter().chain([&token.owner, &token.requester]);
+        owners.as_ref().is_none_or(|owners| principals.any(|principal| owners.contains(principal)))
     };
     let image = images.load();
-    let tokens = image.tokens().iter().filter(|(_, token)| is_wanted(token));
+    let tokens = image.tokens().iter().filter(|(_, token)| is_requested(token));
     let tokens = tokens.map(|(id, token)| described(key, id, token, version)).collect();
     DescribeDelegationTokenResponse { tokens, ..Default::default() }
 }
@@ -48,16 +51,17 @@ fn described(
     token: &DelegationToken,
     version: i16,
 ) -> DescribedDelegationToken {
-    let if_known = |text: &str| Str::copy(if version >= FIRST_WITH_REQUESTER { text } else { "" });
-    let renewer = |of: &Principal| DescribedDelegationTokenRenewer {
-        principal_type: Str::copy(of.kind()),
-        principal_name: Str::copy(of.name()),
+    let if_supported =
+        |text: &str| Str::copy(if version >= FIRST_WITH_REQUESTER { text } else { "" });
+    let renewer = |principal: &Principal| DescribedDelegationTokenRenewer {
+        principal_type: Str::copy(principal.kind()),
+        principal_name: Str::copy(principal.name()),
     };
     DescribedDelegationToken {
         principal_type: Str::copy(token.owner.kind()),
         principal_name: Str::copy(token.owner.name()),
-        token_requester_principal_type: if_known(token.requester.kind()),
-        token_requester_principal_name: if_known(token.requester.name()),
+        token_requester_principal_type: if_supported(token.requester.kind()),
+        token_requester_principal_name: if_supported(token.requester.name()),
         issue_timestamp: token.issued_ms,
         expiry_timestamp: token.expires_ms,
         max_timestamp: token.max_ms,

@@ -37,8 +37,9 @@ pub(crate) async fn handle(
             .partitions
             .iter()
             .map(|partition| {
-                let known = topic.topic_name == METADATA_TOPIC && partition.partition_index == 0;
-                if known {
+                let is_metadata_partition =
+                    topic.topic_name == METADATA_TOPIC && partition.partition_index == 0;
+                if is_metadata_partition {
                     describe(cluster, &status, version)
                 } else {
                     PartitionData {
@@ -108,13 +109,20 @@ fn nodes(
     status: &QuorumStatus,
 ) -> Vec<Node> {
     let (image, listeners) = (cluster.image(), listeners);
-    let asked = &ctx.identity.listener;
-    let is_further = listeners.controller_name().is_none() && !listeners.serves_quorum(asked);
+    let client_listener = &ctx.identity.listener;
+    let is_additional =
+        listeners.controller_name().is_none() && !listeners.serves_quorum(client_listener);
     let listener = |voter: i32| {
         let registered = image.broker(voter);
-        let further = registered.filter(|_| is_further);
-        if let Some(of) = further.and_then(|of| image.endpoints().get(of, asked)) {
-            return Some(Listener { name: asked.clone(), host: of.host.clone(), port: of.port });
+        let additional = registered.filter(|_| is_additional);
+        if let Some(endpoint) =
+            additional.and_then(|broker| image.endpoints().get(broker, client_listener))
+        {
+            return Some(Listener {
+                name: client_listener.clone(),
+                host: endpoint.host.clone(),
+                port: endpoint.port,
+            });
         }
         let (host, port) = voter_address(cluster, listeners, voter)?;
         let name = match listeners.controller_name() {

@@ -36,33 +36,33 @@ pub(crate) async fn handle(
             first = usize::try_from(cursor.partition_index).unwrap_or(0);
         }
     }
-    let most = configs.static_long("max.request.partition.size.limit");
-    let most = usize::try_from(most).unwrap_or(1);
-    let wanted = usize::try_from(request.response_partition_limit).unwrap_or(0);
-    let mut left = if wanted == 0 { most } else { wanted.min(most) };
-    let mut answer = DescribeTopicPartitionsResponse::default();
+    let limit = configs.static_long("max.request.partition.size.limit");
+    let limit = usize::try_from(limit).unwrap_or(1);
+    let requested = usize::try_from(request.response_partition_limit).unwrap_or(0);
+    let mut remaining = if requested == 0 { limit } else { requested.min(limit) };
+    let mut response = DescribeTopicPartitionsResponse::default();
     for name in names {
         let from = std::mem::take(&mut first);
         let Some(topic) = image.topic(&name) else {
-            answer.topics.push(unknown(name));
+            response.topics.push(unknown(name));
             continue;
         };
-        if left == 0 {
+        if remaining == 0 {
             let partition_index = i32::try_from(from).unwrap_or(i32::MAX);
-            answer.next_cursor = Some(Cursor { topic_name: name, partition_index });
+            response.next_cursor = Some(Cursor { topic_name: name, partition_index });
             break;
         }
-        let partitions = page(&image, topic, from, left);
-        left -= partitions.len();
+        let partitions = page(&image, topic, from, remaining);
+        remaining -= partitions.len();
         let next = from + partitions.len();
-        answer.topics.push(describe(topic, partitions));
+        response.topics.push(describe(topic, partitions));
         if next < topic.partitions.len() {
             let partition_index = i32::try_from(next).unwrap_or(i32::MAX);
-            answer.next_cursor = Some(Cursor { topic_name: name, partition_index });
+            response.next_cursor = Some(Cursor { topic_name: name, partition_index });
             break;
         }
     }
-    answer
+    response
 }
 
 fn unknown(name: Str) -> DescribeTopicPartitionsResponseTopic {
@@ -92,12 +92,12 @@ fn page(
     image: &MetadataImage,
     topic: &TopicImage,
     from: usize,
-    most: usize,
+    limit: usize,
 ) -> Vec<DescribeTopicPartitionsResponsePartition> {
     topic
         .iter()
         .skip(from)
-        .take(most)
+        .take(limit)
         .map(|(index, state)| partition(image, index, state))
         .collect()
 }

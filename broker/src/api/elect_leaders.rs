@@ -5,7 +5,7 @@ use protocol::messages::elect_leaders_response::{PartitionResult, ReplicaElectio
 use protocol::messages::{ElectLeadersRequest, ElectLeadersResponse};
 use quorum::controller::{ElectLeaders, Elections};
 
-use super::refusal;
+use super::submit_error_response;
 use crate::cluster::ControllerHandle;
 use crate::session::RequestContext;
 
@@ -32,7 +32,10 @@ pub(crate) async fn handle(
             replica_election_results: results(elections),
             ..Default::default()
         },
-        Err(error) => ElectLeadersResponse { error_code: refusal(&error).0, ..Default::default() },
+        Err(error) => ElectLeadersResponse {
+            error_code: submit_error_response(&error).0,
+            ..Default::default()
+        },
     }
 }
 
@@ -43,8 +46,8 @@ fn results(elections: Elections) -> Vec<ReplicaElectionResult> {
             let topic = Str::from(topic);
             results.push(ReplicaElectionResult { topic, partition_result: Vec::new() });
         }
-        let Some(of) = results.last_mut() else { continue };
-        of.partition_result.push(match outcome {
+        let Some(topic_result) = results.last_mut() else { continue };
+        topic_result.partition_result.push(match outcome {
             Ok(()) => PartitionResult { partition_id, ..Default::default() },
             Err(error) => PartitionResult {
                 partition_id,

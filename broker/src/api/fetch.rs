@@ -26,7 +26,7 @@ use crate::connection::{Reply, encode};
 use crate::context::Broker;
 use crate::fetch_sessions::FIRST_EPOCH;
 use crate::partition::{
-    FetchWait, HostedTopic, Partition, PartitionRead, PartitionsView, Reader, part,
+    FetchWait, HostedTopic, Partition, PartitionRead, PartitionsView, Reader, read_request_for,
 };
 use crate::replication::preferred_replica;
 use crate::session::{CloseReason, RequestContext};
@@ -46,18 +46,18 @@ const MAX_WAIT_MS: u64 = 5 * 60 * 1000;
 const READ_COMMITTED: i8 = 1;
 const SESSIONLESS_EPOCH: i32 = -1;
 
-/// Responds once `min_bytes` are available or the maximum wait elapses. `refused` holds the topics
+/// Responds once `min_bytes` are available or the maximum wait elapses. `denied` holds the topics
 /// that the authorizer removed.
 pub(crate) fn handle(
     broker: &Arc<Broker>,
     ctx: RequestContext,
     mut request: FetchRequest,
-    refused: Vec<FetchableTopicResponse>,
+    denied: Vec<FetchableTopicResponse>,
 ) -> Result<Reply, CloseReason> {
     let reader = follower::reader(broker, &ctx, &request);
     if let Reader::Consumer { .. } = reader {
-        let most = i32::try_from(broker.configs.static_long("fetch.max.bytes")).unwrap_or(i32::MAX);
-        request.max_bytes = request.max_bytes.min(most);
+        let max = i32::try_from(broker.configs.static_long("fetch.max.bytes")).unwrap_or(i32::MAX);
+        request.max_bytes = request.max_bytes.min(max);
         if broker.image.has_client_quotas() {
             request.max_bytes = request.max_bytes.min(quota::max_bytes(broker, &ctx));
         }
@@ -75,25 +75,25 @@ pub(crate) fn handle(
         return Ok(Reply::Now(encode_response(&ctx, &response)?));
     }
     let mut fetch =
-        Fetch { broker: Arc::clone(broker), ctx, request, reader, noted: Vec::new(), refused };
-    fetch.note_follower();
+        Fetch { broker: Arc::clone(broker), ctx, request, reader, updates: Vec::new(), denied };
+    fetch.update_follower_state();
     let fetch = fetch;
-    let round = fetch.read(true);
-    if round.must_block {
+    let result = fetch.read(true);
+    if result.must_block {
         return Ok(Reply::Exclusive(Box::pin(read_blocking(Arc::new(fetch)))));
     }
-    if fetch.is_complete(&round) || fetch.request.max_wait_ms <= 0 {
-        return Ok(Reply::Now(fetch.encode(round)?));
+    if fetch.is_complete(&result) || fetch.request.max_wait_ms <= 0 {
+        return Ok(Reply::Now(fetch.encode(result)?));
     }
     Ok(Reply::Exclusive(Box::pin(wait_for_more(Arc::new(fetch)))))
 }
 
 async fn read_blocking(fetch: Arc<Fetch>) -> Result<Vec<Segment>, CloseReason> {
     let reader = Arc::clone(&fetch);
-    let round = tokio::task::spawn_blocking(move || reader.read(false))
+    let result = tokio::task::spawn_blocking(move || reader.read(false))
         .await
         .map_err(|_| CloseReason::Shutdown)?;
-    fetch.encode(round)
+    fetch.encode(result)
 }
 
 async fn wait_for_more(fetch: Arc<Fetch>) -> Result<Vec<Segment>, CloseReason> {
@@ -103,15 +103,15 @@ async fn wait_for_more(fetch: Arc<Fetch>) -> Result<Vec<Segment>, CloseReason> {
     loop {
         // Register before reading, so that no wakeup is lost.
         fetch.watch(&wait);
-        let round = fetch.read(true);
-        if round.must_block {
+        let result = fetch.read(true);
+        if result.must_block {
             return read_blocking(fetch).await;
         }
-        if fetch.is_complete(&round) {
-            return fetch.encode(round);
+        if fetch.is_complete(&result) {
+            return fetch.encode(result);
         }
         if tokio::time::timeout_at(deadline, wait.woken()).await.is_err() {
-            return fetch.encode(round);
+            return fetch.encode(result);
         }
     }
 }
@@ -129,54 +129,54 @@ struct Fetch {
     request: FetchRequest,
     reader: Reader,
     /// For a follower, each partition's result in request order: whether to respond immediately.
-    noted: Vec<Result<bool, ErrorCode>>,
+    updates: Vec<Result<bool, ErrorCode>>,
     /// Topics that the client is not authorized to read.
-    refused: Vec<FetchableTopicResponse>,
+    denied: Vec<FetchableTopicResponse>,
 }
 
 /// The result of one pass over all partitions.
-struct Round {
+struct ReadResult {
     response: FetchResponse,
     bytes: usize,
     /// Whether the size limit was reached, so waiting cannot add records.
     has_more: bool,
     /// Whether there is something other than records to report.
-    has_news: bool,
+    has_updates: bool,
     must_block: bool,
 }
 
 impl Fetch {
-    fn is_complete(&self, round: &Round) -> bool {
+    fn is_complete(&self, result: &ReadResult) -> bool {
         let min_bytes = usize::try_from(self.request.min_bytes).unwrap_or(0);
-        round.has_news || round.bytes >= min_bytes || (round.has_more && round.bytes > 0)
+        result.has_updates || result.bytes >= min_bytes || (result.has_more && result.bytes > 0)
     }
 
-    fn encode(&self, round: Round) -> Result<Vec<Segment>, CloseReason> {
-        let mut round = round;
+    fn encode(&self, result: ReadResult) -> Result<Vec<Segment>, CloseReason> {
+        let mut result = result;
         if let Reader::Follower { id, .. } = self.reader {
-            self.tell_follower(id, &round.response);
+            self.record_sent_high_watermarks(id, &result.response);
         } else if self.broker.image.has_client_quotas()
-            && let Err(delay_ms) = quota::take(&self.broker, &self.ctx, round.bytes)
+            && let Err(delay_ms) = quota::take(&self.broker, &self.ctx, result.bytes)
         {
             let throttle_time_ms = crate::quotas::throttle_time_ms(delay_ms);
-            round.response = FetchResponse { throttle_time_ms, ..Default::default() };
+            result.response = FetchResponse { throttle_time_ms, ..Default::default() };
         } else {
-            self.count_fetched(&round);
+            self.count_fetched(&result);
         }
-        self.name_leaders(&mut round.response);
-        round.response.responses.extend_from_slice(&self.refused);
-        encode_response(&self.ctx, &round.response)
+        self.add_leader_hints(&mut result.response);
+        result.response.responses.extend_from_slice(&self.denied);
+        encode_response(&self.ctx, &result.response)
     }
 
     /// Counts the bytes sent, once per response, excluding discarded reads.
-    fn count_fetched(&self, round: &Round) {
-        self.broker.metrics.bytes_out.inc_by(round.bytes as u64);
-        if round.bytes == 0 {
+    fn count_fetched(&self, result: &ReadResult) {
+        self.broker.metrics.bytes_out.inc_by(result.bytes as u64);
+        if result.bytes == 0 {
             return;
         }
         let view = self.broker.partitions.view();
-        for (asked, topic) in self.request.topics.iter().zip(&round.response.responses) {
-            let Ok(hosted) = self.find(&view, asked) else { continue };
+        for (requested, topic) in self.request.topics.iter().zip(&result.response.responses) {
+            let Ok(hosted) = self.find(&view, requested) else { continue };
             for data in &topic.partitions {
                 let bytes = data.records.len();
                 if bytes > 0
@@ -194,7 +194,7 @@ impl Fetch {
             let hosted = self.find(&view, topic).ok();
             for partition in &topic.partitions {
                 if let Some(Ok(partition)) = hosted.map(|t| t.partition(partition.partition)) {
-                    partition.watch(wait, self.reader.news());
+                    partition.watch(wait, self.reader.awaited_event());
                 }
             }
         }
@@ -213,61 +213,65 @@ impl Fetch {
     }
 
     /// Reads partitions in request order up to the size limit. With `cached`, never blocks on disk.
-    fn read(&self, cached: bool) -> Round {
+    fn read(&self, cached: bool) -> ReadResult {
         let view = self.broker.partitions.view();
         let max_bytes =
             usize::try_from(self.request.max_bytes).unwrap_or(0).min(MAX_RESPONSE_BYTES);
-        let mut round = Round {
+        let mut result = ReadResult {
             response: FetchResponse::default(),
             bytes: 0,
             has_more: false,
-            has_news: self.request.topics.is_empty(),
+            has_updates: self.request.topics.is_empty(),
             must_block: false,
         };
-        let mut noted = self.noted.iter();
+        let mut updates = self.updates.iter();
         for topic in &self.request.topics {
             let hosted = self.find(&view, topic);
             let mut partitions = Vec::with_capacity(topic.partitions.len());
-            for wanted in &topic.partitions {
-                let noted = noted.next().copied().unwrap_or(Ok(false));
-                let hosted = noted.and(hosted);
-                let found = hosted.and_then(|topic| topic.partition(wanted.partition));
-                let elsewhere = found.ok().and_then(|f| Some((f, self.elsewhere(f, wanted)?)));
-                if let Some((partition, replica)) = elsewhere {
-                    let mut data = self.answer(wanted.partition, partition.read_nothing());
+            for requested in &topic.partitions {
+                let updates = updates.next().copied().unwrap_or(Ok(false));
+                let hosted = updates.and(hosted);
+                let found = hosted.and_then(|topic| topic.partition(requested.partition));
+                let redirect =
+                    found.ok().and_then(|f| Some((f, self.preferred_read_replica(f, requested)?)));
+                if let Some((partition, replica)) = redirect {
+                    let mut data =
+                        self.partition_data(requested.partition, partition.read_offsets());
                     data.preferred_read_replica = replica;
-                    round.has_news = true;
+                    result.has_updates = true;
                     partitions.push(data);
                     continue;
                 }
                 let read = match found {
-                    Ok(partition) if self.cannot_read(partition) => {
+                    Ok(partition) if self.is_codec_unsupported(partition) => {
                         PartitionRead::failed(ErrorCode::UNSUPPORTED_COMPRESSION_TYPE)
                     }
-                    Ok(partition) => {
-                        partition.read(&part(wanted, self.reader, max_bytes, round.bytes), cached)
-                    }
+                    Ok(partition) => partition.read(
+                        &read_request_for(requested, self.reader, max_bytes, result.bytes),
+                        cached,
+                    ),
                     Err(code) => PartitionRead::failed(code),
                 };
-                round.bytes += read.slice.len;
-                round.has_more |= read.has_more;
-                round.has_news |=
-                    noted != Ok(false) || read.error != ErrorCode::NONE || read.diverging.is_some();
-                round.must_block |= read.must_block;
-                partitions.push(self.answer(wanted.partition, read));
+                result.bytes += read.slice.len;
+                result.has_more |= read.has_more;
+                result.has_updates |= updates != Ok(false)
+                    || read.error != ErrorCode::NONE
+                    || read.diverging.is_some();
+                result.must_block |= read.must_block;
+                partitions.push(self.partition_data(requested.partition, read));
             }
             let (topic, topic_id) = (topic.topic.clone(), topic.topic_id);
-            round.response.responses.push(FetchableTopicResponse { topic, topic_id, partitions });
+            result.response.responses.push(FetchableTopicResponse { topic, topic_id, partitions });
         }
-        round
+        result
     }
 
-    fn cannot_read(&self, partition: &Partition) -> bool {
+    fn is_codec_unsupported(&self, partition: &Partition) -> bool {
         self.ctx.api_version < ZSTD_VERSION
             && partition.settings().compression == Some(Compression::Zstd)
     }
 
-    fn answer(&self, partition_index: i32, read: PartitionRead) -> PartitionData {
+    fn partition_data(&self, partition_index: i32, read: PartitionRead) -> PartitionData {
         if read.error != ErrorCode::NONE {
             self.broker.metrics.partition_error(ApiKey::Fetch, read.error);
         }
@@ -292,27 +296,29 @@ impl Fetch {
             data.aborted_transactions = Some(aborted.collect());
         }
         // Older versions lack these fields.
-        let says_epochs = self.ctx.api_version >= EPOCH_VERSION;
-        if let Some(diverging) = read.diverging.filter(|_| says_epochs) {
+        let supports_epochs = self.ctx.api_version >= EPOCH_VERSION;
+        if let Some(diverging) = read.diverging.filter(|_| supports_epochs) {
             let (epoch, end_offset) = (diverging.epoch, diverging.end_offset);
             data.diverging_epoch = EpochEndOffset { epoch, end_offset };
         }
-        if let Some((leader_id, leader_epoch)) = read.leader.filter(|_| says_epochs) {
+        if let Some((leader_id, leader_epoch)) = read.leader.filter(|_| supports_epochs) {
             data.current_leader = LeaderIdAndEpoch { leader_id, leader_epoch };
         }
         data
     }
 
     /// Adds leader hints for partitions led elsewhere (KIP-951).
-    fn name_leaders(&self, response: &mut FetchResponse) {
+    fn add_leader_hints(&self, response: &mut FetchResponse) {
         if self.ctx.api_version < leader_hint::FETCH_VERSION {
             return;
         }
         let mut hints = Hints::new(&self.broker.listeners, &self.ctx.identity.listener);
         let mut image = None;
         for topic in &mut response.responses {
-            let wrong = |p: &&mut PartitionData| leader_hint::helps(ErrorCode(p.error_code));
-            for data in topic.partitions.iter_mut().filter(wrong) {
+            let needs_hint = |p: &&mut PartitionData| {
+                leader_hint::is_stale_leader_error(ErrorCode(p.error_code))
+            };
+            for data in topic.partitions.iter_mut().filter(needs_hint) {
                 let image = image.get_or_insert_with(|| self.broker.image());
                 let found = image.topic_by_id(&topic.topic_id);
                 let found = found.and_then(|topic| topic.partition(data.partition_index));
@@ -331,17 +337,21 @@ impl Fetch {
     }
 
     /// Returns the client's preferred read replica (KIP-392).
-    fn elsewhere(&self, partition: &Partition, wanted: &FetchPartition) -> Option<i32> {
-        let near = !self.request.rack_id.is_empty()
+    fn preferred_read_replica(
+        &self,
+        partition: &Partition,
+        requested: &FetchPartition,
+    ) -> Option<i32> {
+        let may_redirect = !self.request.rack_id.is_empty()
             && matches!(self.reader, Reader::Consumer { from_follower: true, .. })
-            && self.broker.reads_near;
-        if !near {
+            && self.broker.fetch_from_follower;
+        if !may_redirect {
             return None;
         }
         let rack = &self.request.rack_id;
         let image = self.broker.image();
         preferred_replica(&image, self.broker.cluster.node_id, rack, || {
-            partition.read_replicas(wanted.fetch_offset)
+            partition.read_replicas(requested.fetch_offset)
         })
     }
 }

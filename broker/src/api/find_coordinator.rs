@@ -14,7 +14,7 @@ use super::coordinator_topic::{self, CoordinatorTopic, OFFSETS, TRANSACTIONS};
 use crate::cluster::Cluster;
 use crate::listener::Listeners;
 use crate::session::RequestContext;
-use crate::transactions::{OFF, are_off};
+use crate::transactions::{DISABLED_MESSAGE, is_disabled};
 
 /// Key types; 2 are share groups.
 const GROUP: i8 = 0;
@@ -34,8 +34,8 @@ pub(crate) async fn handle(
     for key in keys {
         let found = match request.key_type {
             GROUP => find(cluster, listeners, ctx, &OFFSETS, &key).await,
-            TRANSACTIONAL_ID if never_had_transactions(&cluster.image()) => {
-                Err((ErrorCode::COORDINATOR_NOT_AVAILABLE, OFF.to_owned()))
+            TRANSACTIONAL_ID if transactions_never_enabled(&cluster.image()) => {
+                Err((ErrorCode::COORDINATOR_NOT_AVAILABLE, DISABLED_MESSAGE.to_owned()))
             }
             TRANSACTIONAL_ID => find(cluster, listeners, ctx, &TRANSACTIONS, &key).await,
             _ => Err((
@@ -48,26 +48,26 @@ pub(crate) async fn handle(
     if version >= BATCHED_FROM {
         return FindCoordinatorResponse { coordinators, ..Default::default() };
     }
-    let one = coordinators.pop().unwrap_or_default();
+    let single = coordinators.pop().unwrap_or_default();
     FindCoordinatorResponse {
-        error_code: one.error_code,
-        error_message: one.error_message,
-        node_id: one.node_id,
-        host: one.host,
-        port: one.port,
+        error_code: single.error_code,
+        error_message: single.error_message,
+        node_id: single.node_id,
+        host: single.host,
+        port: single.port,
         ..Default::default()
     }
 }
 
 /// Returns whether transactions were never used. Open ones must be able to end after the feature is
 /// disabled.
-fn never_had_transactions(image: &MetadataImage) -> bool {
-    are_off(image) && image.topic(TRANSACTIONS.name).is_none()
+fn transactions_never_enabled(image: &MetadataImage) -> bool {
+    is_disabled(image) && image.topic(TRANSACTIONS.name).is_none()
 }
 
-type Found = Result<(i32, Str, u16), (ErrorCode, String)>;
+type Lookup = Result<(i32, Str, u16), (ErrorCode, String)>;
 
-fn coordinator(key: Str, found: Found) -> Coordinator {
+fn coordinator(key: Str, found: Lookup) -> Coordinator {
     match found {
         Ok((node_id, host, port)) => {
             Coordinator { key, node_id, host, port: i32::from(port), ..Default::default() }
@@ -89,7 +89,7 @@ async fn find(
     ctx: &RequestContext,
     topic: &CoordinatorTopic,
     key: &str,
-) -> Found {
+) -> Lookup {
     let mut image = cluster.image();
     if image.topic(topic.name).is_none() {
         coordinator_topic::create(cluster, topic).await?;

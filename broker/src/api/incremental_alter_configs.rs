@@ -6,8 +6,8 @@ use protocol::messages::{IncrementalAlterConfigsRequest, IncrementalAlterConfigs
 use protocol::{ErrorCode, Str};
 use quorum::controller::{AlterClientMetrics, AlterConfigs, ConfigError, ConfigOp, ResourceChange};
 
-use super::refusal;
 use super::resource::{self, Resource};
+use super::submit_error_response;
 use crate::cluster::{Cluster, ControllerHandle};
 use crate::config::client_metrics;
 use crate::loggers;
@@ -19,17 +19,18 @@ pub(crate) async fn handle(
     request: IncrementalAlterConfigsRequest,
     _version: i16,
 ) -> IncrementalAlterConfigsResponse {
-    let changes = request.resources.iter().map(|asked| parse(asked, cluster.node_id)).collect();
+    let changes =
+        request.resources.iter().map(|requested| parse(requested, cluster.node_id)).collect();
     let results = alter(&cluster.controller, changes, request.validate_only).await;
     let responses = request
         .resources
         .into_iter()
         .zip(results)
-        .map(|(asked, (error_code, error_message))| AlterConfigsResourceResponse {
+        .map(|(requested, (error_code, error_message))| AlterConfigsResourceResponse {
             error_code,
             error_message,
-            resource_type: asked.resource_type,
-            resource_name: asked.resource_name,
+            resource_type: requested.resource_type,
+            resource_name: requested.resource_name,
         })
         .collect();
     IncrementalAlterConfigsResponse { responses, ..Default::default() }
@@ -37,7 +38,7 @@ pub(crate) async fn handle(
 
 /// Returns whether the request changes log levels, which must not be forwarded to the controller.
 pub(crate) fn is_local(request: &IncrementalAlterConfigsRequest) -> bool {
-    request.resources.iter().any(|asked| asked.resource_type == resource::LOGGERS)
+    request.resources.iter().any(|requested| requested.resource_type == resource::LOGGERS)
 }
 
 /// The requested changes to one resource.
@@ -80,7 +81,7 @@ pub(super) async fn alter(
                 pending.zip(results).for_each(|(slot, result)| *slot = Some(outcome(result)));
             }
             Err(error) => {
-                let failed = refusal(&error);
+                let failed = submit_error_response(&error);
                 pending.for_each(|slot| *slot = Some(failed.clone()));
             }
         }
@@ -102,7 +103,7 @@ async fn alter_subscription(
     let changes =
         cleared.iter().map(|def| (def.name.to_owned(), ConfigOp::Delete)).chain(changes).collect();
     let command = AlterClientMetrics::new(name, changes, validate_only);
-    controller.submit(command).await.map_or_else(|error| refusal(&error), outcome)
+    controller.submit(command).await.map_or_else(|error| submit_error_response(&error), outcome)
 }
 
 fn outcome(result: Result<(), ConfigError>) -> Outcome {
@@ -117,9 +118,9 @@ pub(super) fn required(key: &str, value: Option<&str>) -> Result<String, ConfigE
     value.map(str::to_owned).ok_or_else(null)
 }
 
-fn parse(asked: &AlterConfigsResource, node_id: i32) -> Result<Edit, ConfigError> {
-    let resource = resource::parse(asked.resource_type, &asked.resource_name, node_id)?;
-    let changes = asked.configs.iter().map(|config| {
+fn parse(requested: &AlterConfigsResource, node_id: i32) -> Result<Edit, ConfigError> {
+    let resource = resource::parse(requested.resource_type, &requested.resource_name, node_id)?;
+    let changes = requested.configs.iter().map(|config| {
         let value = || required(&config.name, config.value.as_deref());
         let op = match config.config_operation {
             0 => ConfigOp::Set(value()?),

@@ -12,7 +12,7 @@ use crate::config::Configs;
 use crate::image_cell::ImageCell;
 use crate::producer_ids::ProducerIds;
 use crate::session::RequestContext;
-use crate::transactions::{TransactionCoordinator, are_off};
+use crate::transactions::{TransactionCoordinator, is_disabled};
 
 pub(crate) async fn handle(
     cluster: &Cluster,
@@ -22,13 +22,13 @@ pub(crate) async fn handle(
     request: InitProducerIdRequest,
     version: i16,
 ) -> InitProducerIdResponse {
-    let given = match &request.transactional_id {
+    let result = match &request.transactional_id {
         Some(id) => {
             transactional(transactions, &cluster.image, &cluster.configs, id, &request).await
         }
         None => idempotent(cluster, producer_ids, &request).await,
     };
-    match given {
+    match result {
         Ok(Producer { id: producer_id, epoch: producer_epoch }) => {
             InitProducerIdResponse { producer_id, producer_epoch, ..Default::default() }
         }
@@ -60,7 +60,7 @@ async fn transactional(
     request: &InitProducerIdRequest,
 ) -> Result<Producer, ErrorCode> {
     let expected = expected(request)?;
-    if are_off(&images.load()) {
+    if is_disabled(&images.load()) {
         return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
     }
     if request.enable2_pc && !configs.static_bool("transaction.two.phase.commit.enable") {

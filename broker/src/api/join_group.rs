@@ -25,11 +25,11 @@ pub(crate) async fn handle(
     version: i16,
 ) -> JoinGroupResponse {
     if request.group_id.is_empty() {
-        let answer = JoinAnswer::error(request.member_id, ErrorCode::INVALID_GROUP_ID);
-        return response(answer, version);
+        let outcome = JoinAnswer::error(request.member_id, ErrorCode::INVALID_GROUP_ID);
+        return response(outcome, version);
     }
-    let answer = coordinator.join(&request.group_id, join(&request, ctx, version)).await;
-    response(answer, version)
+    let outcome = coordinator.join(&request.group_id, join(&request, ctx, version)).await;
+    response(outcome, version)
 }
 
 /// Converts the request, copying strings and bytes so that its frame can be freed.
@@ -63,20 +63,20 @@ fn join(request: &JoinGroupRequest, ctx: &RequestContext, version: i16) -> Join 
     }
 }
 
-fn response(answer: JoinAnswer, version: i16) -> JoinGroupResponse {
-    let protocol_name = match answer.protocol_name {
+fn response(outcome: JoinAnswer, version: i16) -> JoinGroupResponse {
+    let protocol_name = match outcome.protocol_name {
         None if version < NULLABLE_PROTOCOL_FROM => Some(Str::EMPTY),
         name => name,
     };
     JoinGroupResponse {
-        error_code: answer.error.into(),
-        generation_id: answer.generation,
-        protocol_type: answer.protocol_type,
+        error_code: outcome.error.into(),
+        generation_id: outcome.generation,
+        protocol_type: outcome.protocol_type,
         protocol_name,
-        leader: answer.leader,
-        skip_assignment: answer.skip_assignment,
-        member_id: answer.member_id,
-        members: answer
+        leader: outcome.leader,
+        skip_assignment: outcome.skip_assignment,
+        member_id: outcome.member_id,
+        members: outcome
             .members
             .into_iter()
             .map(|member| JoinGroupResponseMember {

@@ -13,7 +13,7 @@ pub(super) const PRODUCE_VERSION: i16 = 10;
 pub(super) const FETCH_VERSION: i16 = 16;
 
 /// Returns whether `code` indicates stale leader metadata.
-pub(super) fn helps(code: ErrorCode) -> bool {
+pub(super) fn is_stale_leader_error(code: ErrorCode) -> bool {
     matches!(code, ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::FENCED_LEADER_EPOCH)
 }
 

@@ -16,11 +16,11 @@ pub(crate) async fn handle(
     version: i16,
 ) -> ListConfigResourcesResponse {
     let types = if version == 0 { vec![CLIENT_METRICS] } else { request.resource_types };
-    let wanted = |kind: i8| types.is_empty() || types.contains(&kind);
+    let is_requested = |kind: i8| types.is_empty() || types.contains(&kind);
     let image = images.load();
     let mut config_resources = Vec::new();
     let mut add = |resource_type: i8, resource_name: Str| {
-        if wanted(resource_type) {
+        if is_requested(resource_type) {
             config_resources.push(Listed { resource_name, resource_type });
         }
     };

@@ -15,7 +15,7 @@ pub(crate) async fn handle(
 ) -> ListGroupsResponse {
     let (error, groups) = coordinator.list();
     let passes = |filter: &[Str], value: &str| {
-        filter.is_empty() || filter.iter().any(|wanted| wanted.trim().eq_ignore_ascii_case(value))
+        filter.is_empty() || filter.iter().any(|item| item.trim().eq_ignore_ascii_case(value))
     };
     let groups = groups
         .into_iter()

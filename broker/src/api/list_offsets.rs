@@ -35,12 +35,13 @@ pub(crate) async fn handle(
     version: i16,
 ) -> ListOffsetsResponse {
     let view = replicas.view();
-    let by_time = request.topics.iter().flat_map(|topic| &topic.partitions).any(searches);
+    let by_time = request.topics.iter().flat_map(|topic| &topic.partitions).any(searches_by_time);
     if !by_time {
-        return answer(&view, &request, version);
+        return build_response(&view, &request, version);
     }
     let topics = request.topics.clone();
-    let searched = tokio::task::spawn_blocking(move || answer(&view, &request, version)).await;
+    let searched =
+        tokio::task::spawn_blocking(move || build_response(&view, &request, version)).await;
     searched.unwrap_or_else(|_| {
         let failed =
             |p: &ListOffsetsPartition| failure(p.partition_index, ErrorCode::UNKNOWN_SERVER_ERROR);
@@ -52,19 +53,19 @@ pub(crate) async fn handle(
     })
 }
 
-fn searches(partition: &ListOffsetsPartition) -> bool {
+fn searches_by_time(partition: &ListOffsetsPartition) -> bool {
     partition.timestamp >= 0 || partition.timestamp == MAX_TIMESTAMP
 }
 
-fn answer(
+fn build_response(
     view: &PartitionsView,
     request: &ListOffsetsRequest,
     version: i16,
 ) -> ListOffsetsResponse {
     let topics = request.topics.iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|wanted| {
-            let mut found = find(view, &topic.name, wanted, request.isolation_level)
-                .unwrap_or_else(|code| failure(wanted.partition_index, code));
+        let partitions = topic.partitions.iter().map(|requested| {
+            let mut found = find(view, &topic.name, requested, request.isolation_level)
+                .unwrap_or_else(|code| failure(requested.partition_index, code));
             if version < NOT_AVAILABLE_VERSION
                 && found.error_code == ErrorCode::OFFSET_NOT_AVAILABLE.0
             {
@@ -83,27 +84,27 @@ fn answer(
 fn find(
     view: &PartitionsView,
     topic: &str,
-    wanted: &ListOffsetsPartition,
+    requested: &ListOffsetsPartition,
     isolation_level: i8,
 ) -> Result<ListOffsetsPartitionResponse, ErrorCode> {
     let topic = view.by_name(topic).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
-    let partition = topic.partition(wanted.partition_index)?;
-    let query = match wanted.timestamp {
+    let partition = topic.partition(requested.partition_index)?;
+    let query = match requested.timestamp {
         LATEST => OffsetQuery::Latest,
         EARLIEST | EARLIEST_LOCAL => OffsetQuery::Earliest,
         MAX_TIMESTAMP => OffsetQuery::MaxTimestamp,
         LATEST_TIERED | EARLIEST_PENDING_UPLOAD => {
-            return Ok(failure(wanted.partition_index, ErrorCode::NONE));
+            return Ok(failure(requested.partition_index, ErrorCode::NONE));
         }
         timestamp if timestamp >= 0 => OffsetQuery::AtTime(timestamp),
         _ => return Err(ErrorCode::UNSUPPORTED_VERSION),
     };
     let committed_only = isolation_level == READ_COMMITTED;
-    let found = partition.list_offset(query, committed_only, wanted.current_leader_epoch)?;
+    let found = partition.list_offset(query, committed_only, requested.current_leader_epoch)?;
     Ok(found.map_or_else(
-        || failure(wanted.partition_index, ErrorCode::NONE),
+        || failure(requested.partition_index, ErrorCode::NONE),
         |found| ListOffsetsPartitionResponse {
-            partition_index: wanted.partition_index,
+            partition_index: requested.partition_index,
             error_code: ErrorCode::NONE.0,
             timestamp: found.timestamp,
             offset: found.offset,

@@ -18,10 +18,10 @@ pub(crate) async fn handle(
     let image = images.load();
     let topics: Vec<OngoingTopicReassignment> = match &request.topics {
         None => image.topics().iter().filter_map(|topic| ongoing(topic, |_| true)).collect(),
-        Some(wanted) => {
-            let found = wanted.iter().filter_map(|wanted| {
-                let topic = image.topic(&wanted.name)?;
-                ongoing(topic, |index| wanted.partition_indexes.contains(&index))
+        Some(requested) => {
+            let found = requested.iter().filter_map(|requested| {
+                let topic = image.topic(&requested.name)?;
+                ongoing(topic, |index| requested.partition_indexes.contains(&index))
             });
             found.collect()
         }
@@ -29,9 +29,13 @@ pub(crate) async fn handle(
     ListPartitionReassignmentsResponse { topics, ..Default::default() }
 }
 
-fn ongoing(topic: &TopicImage, wanted: impl Fn(i32) -> bool) -> Option<OngoingTopicReassignment> {
-    let moving =
-        topic.iter().filter(|(index, partition)| wanted(*index) && partition.is_reassigning());
+fn ongoing(
+    topic: &TopicImage,
+    is_requested: impl Fn(i32) -> bool,
+) -> Option<OngoingTopicReassignment> {
+    let moving = topic
+        .iter()
+        .filter(|(index, partition)| is_requested(*index) && partition.is_reassigning());
     let partitions: Vec<_> = moving
         .map(|(partition_index, partition)| OngoingPartitionReassignment {
             partition_index,

@@ -39,19 +39,19 @@ pub(crate) async fn handle(
     request: MetadataRequest,
     version: i16,
 ) -> MetadataResponse {
-    let wanted = request.topics.filter(|t| !t.is_empty() || version >= EMPTY_IS_NONE_VERSION);
+    let requested = request.topics.filter(|t| !t.is_empty() || version >= EMPTY_IS_NONE_VERSION);
     let may_create = version < AUTO_CREATE_VERSION || request.allow_auto_topic_creation;
-    if let Some(wanted) = &wanted
+    if let Some(requested) = &requested
         && may_create
     {
-        create_missing(broker, ctx, wanted).await;
+        create_missing(broker, ctx, requested).await;
     }
     let image = broker.image();
     let operations =
         if request.include_topic_authorized_operations { TOPIC_OPERATIONS } else { i32::MIN };
-    let mut topics: Vec<_> = match &wanted {
+    let mut topics: Vec<_> = match &requested {
         None => image.topics().iter().map(|topic| describe(&image, topic)).collect(),
-        Some(wanted) => wanted.iter().map(|topic| find(&image, topic)).collect(),
+        Some(requested) => requested.iter().map(|topic| find(&image, topic)).collect(),
     };
     for topic in topics.iter_mut().filter(|topic| topic.error_code == ErrorCode::NONE.0) {
         topic.topic_authorized_operations = operations;
@@ -77,7 +77,7 @@ pub(crate) async fn handle(
 async fn create_missing(
     broker: &Arc<Broker>,
     ctx: &RequestContext,
-    wanted: &[MetadataRequestTopic],
+    requested: &[MetadataRequestTopic],
 ) {
     let image = broker.image();
     if !broker.configs.broker_bool(&image, "auto.create.topics.enable") {
@@ -85,8 +85,8 @@ async fn create_missing(
     }
     // The controller sees this broker, not the client. A topic may have been deleted since the
     // request was authorized.
-    let access = Access::of(broker, ctx, ApiKey::Metadata);
-    let missing = wanted
+    let access = Access::for_request(broker, ctx, ApiKey::Metadata);
+    let missing = requested
         .iter()
         .filter(|topic| topic.topic_id.is_zero())
         .filter_map(|topic| topic.name.as_ref())
@@ -94,7 +94,7 @@ async fn create_missing(
         .filter(|name| !is_internal(name))
         .filter(|name| access.as_ref().is_none_or(|access| access.require_to_create(name).is_ok()))
         .take(MAX_CREATED_PER_REQUEST);
-    let topics: Vec<_> = missing.map(|name| by_default(&broker.configs, name)).collect();
+    let topics: Vec<_> = missing.map(|name| with_defaults(&broker.configs, name)).collect();
     if topics.is_empty() {
         return;
     }
@@ -106,10 +106,10 @@ async fn create_missing(
         CreateTopicsRequest { topics, timeout_ms: CREATE_TIMEOUT_MS, ..Default::default() };
     let timeout = Duration::from_millis(CREATE_TIMEOUT_MS as u64);
     match to_controller::call(&broker.cluster, &request, timeout).await {
-        Ok(answer) => {
+        Ok(response) => {
             // Wait for the new topics to reach the local image.
             let created = |image: &MetadataImage| {
-                answer.topics.iter().all(|topic| {
+                response.topics.iter().all(|topic| {
                     topic.error_code != ErrorCode::NONE.0 || image.topic(&topic.name).is_some()
                 })
             };
@@ -123,10 +123,11 @@ async fn create_missing(
 }
 
 /// Uses this broker's static defaults, leaving unset ones to the active controller.
-pub(super) fn by_default(configs: &Configs, name: &Str) -> CreatableTopic {
-    let own = |key: &str| configs.is_static(key).then(|| configs.static_long(key));
-    let partitions = own("num.partitions").and_then(|count| i32::try_from(count).ok());
-    let replicas = own("default.replication.factor").and_then(|count| i16::try_from(count).ok());
+pub(super) fn with_defaults(configs: &Configs, name: &Str) -> CreatableTopic {
+    let configured = |key: &str| configs.is_static(key).then(|| configs.static_long(key));
+    let partitions = configured("num.partitions").and_then(|count| i32::try_from(count).ok());
+    let replicas =
+        configured("default.replication.factor").and_then(|count| i16::try_from(count).ok());
     CreatableTopic {
         name: name.clone(),
         num_partitions: partitions.unwrap_or(-1),
@@ -135,21 +136,21 @@ pub(super) fn by_default(configs: &Configs, name: &Str) -> CreatableTopic {
     }
 }
 
-fn find(image: &MetadataImage, wanted: &MetadataRequestTopic) -> MetadataResponseTopic {
+fn find(image: &MetadataImage, requested: &MetadataRequestTopic) -> MetadataResponseTopic {
     let failed = |code: ErrorCode| MetadataResponseTopic {
         error_code: code.0,
-        name: wanted.name.clone(),
-        topic_id: wanted.topic_id,
+        name: requested.name.clone(),
+        topic_id: requested.topic_id,
         topic_authorized_operations: i32::MIN,
         ..Default::default()
     };
-    if !wanted.topic_id.is_zero() {
-        return match image.topic_by_id(&wanted.topic_id) {
+    if !requested.topic_id.is_zero() {
+        return match image.topic_by_id(&requested.topic_id) {
             Some(topic) => describe(image, topic),
             None => failed(ErrorCode::UNKNOWN_TOPIC_ID),
         };
     }
-    let name = wanted.name.clone().unwrap_or_default();
+    let name = requested.name.clone().unwrap_or_default();
     match image.topic(&name) {
         Some(topic) => describe(image, topic),
         None if check_topic_name(&name).is_err() => failed(ErrorCode::INVALID_TOPIC_EXCEPTION),
@@ -197,14 +198,14 @@ mod tests {
 
     #[test]
     fn auto_creation_uses_local_broker_defaults() {
-        let made = |properties: &[(&str, &str)]| {
+        let created = |properties: &[(&str, &str)]| {
             let owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
             let properties: BTreeMap<_, _> = properties.iter().map(owned).collect();
-            let topic = by_default(&Configs::new(1, &properties).unwrap(), &Str::from("t"));
+            let topic = with_defaults(&Configs::new(1, &properties).unwrap(), &Str::from("t"));
             (topic.num_partitions, topic.replication_factor)
         };
-        assert_eq!(made(&[]), (-1, -1), "the controller decides");
-        assert_eq!(made(&[("num.partitions", "6")]), (6, -1));
-        assert_eq!(made(&[("default.replication.factor", "3")]), (-1, 3));
+        assert_eq!(created(&[]), (-1, -1), "the controller decides");
+        assert_eq!(created(&[("num.partitions", "6")]), (6, -1));
+        assert_eq!(created(&[("default.replication.factor", "3")]), (-1, 3));
     }
 }

@@ -100,7 +100,7 @@ fn as_fenced(code: ErrorCode, knows_fenced: bool) -> ErrorCode {
 }
 
 /// Maps a failed submission to an error that makes clients and brokers retry on another controller.
-fn refusal(error: &SubmitError) -> (i16, Option<Str>) {
+fn submit_error_response(error: &SubmitError) -> (i16, Option<Str>) {
     let code = match error {
         SubmitError::Quorum(ProposeError::NotLeader { .. } | ProposeError::Lost) => {
             tracing::debug!(%error, "a metadata change was not made here");

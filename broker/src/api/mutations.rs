@@ -17,7 +17,7 @@ use protocol::{ErrorCode, Str};
 use security::quota::{Kind, Quota};
 
 use crate::context::Broker;
-use crate::quotas::{quota_of, throttle_time_ms};
+use crate::quotas::{quota_for, throttle_time_ms};
 use crate::session::RequestContext;
 
 /// First versions whose clients know THROTTLING_QUOTA_EXCEEDED; older ones are served and delayed.
@@ -33,7 +33,7 @@ pub(crate) async fn create_topics(
     version: i16,
 ) -> CreateTopicsResponse {
     let handle = |request| super::create_topics::handle(&broker.cluster, ctx, request, version);
-    let Some(mut budget) = Budget::of(broker, ctx, version >= STRICT_CREATE_TOPICS) else {
+    let Some(mut budget) = Budget::for_request(broker, ctx, version >= STRICT_CREATE_TOPICS) else {
         return handle(request).await;
     };
     let checked = handle(CreateTopicsRequest { validate_only: true, ..request.clone() }).await;
@@ -41,10 +41,10 @@ pub(crate) async fn create_topics(
     let costs: HashMap<Str, usize> = valid
         .map(|topic| (topic.name, usize::try_from(topic.num_partitions).unwrap_or(0)))
         .collect();
-    let refused =
+    let rejected =
         budget.take_rejected(&mut request.topics, |topic| costs.get(&topic.name).copied());
     let mut response = handle(request).await;
-    response.topics.extend(refused.into_iter().map(|topic| CreatableTopicResult {
+    response.topics.extend(rejected.into_iter().map(|topic| CreatableTopicResult {
         name: topic.name,
         error_code: EXCEEDED,
         error_message: message(),
@@ -62,7 +62,8 @@ pub(crate) async fn create_partitions(
     let handle = |request| {
         super::create_partitions::handle(&broker.cluster.controller, ctx, request, version)
     };
-    let Some(mut budget) = Budget::of(broker, ctx, version >= STRICT_CREATE_PARTITIONS) else {
+    let Some(mut budget) = Budget::for_request(broker, ctx, version >= STRICT_CREATE_PARTITIONS)
+    else {
         return handle(request).await;
     };
     let checked = handle(CreatePartitionsRequest { validate_only: true, ..request.clone() }).await;
@@ -71,11 +72,11 @@ pub(crate) async fn create_partitions(
     let present: HashMap<Str, usize> = valid
         .filter_map(|topic| Some((topic.name.clone(), image.topic(&topic.name)?.partitions.len())))
         .collect();
-    let refused = budget.take_rejected(&mut request.topics, |topic| {
+    let rejected = budget.take_rejected(&mut request.topics, |topic| {
         usize::try_from(topic.count).ok()?.checked_sub(*present.get(&topic.name)?)
     });
     let mut response = handle(request).await;
-    response.results.extend(refused.into_iter().map(|topic| CreatePartitionsTopicResult {
+    response.results.extend(rejected.into_iter().map(|topic| CreatePartitionsTopicResult {
         name: topic.name,
         error_code: EXCEEDED,
         error_message: message(),
@@ -91,7 +92,7 @@ pub(crate) async fn delete_topics(
 ) -> DeleteTopicsResponse {
     let handle =
         |request| super::delete_topics::handle(&broker.cluster.controller, ctx, request, version);
-    let Some(mut budget) = Budget::of(broker, ctx, version >= STRICT_DELETE_TOPICS) else {
+    let Some(mut budget) = Budget::for_request(broker, ctx, version >= STRICT_DELETE_TOPICS) else {
         return handle(request).await;
     };
     let image = broker.image();
@@ -102,8 +103,8 @@ pub(crate) async fn delete_topics(
         None => Some(image.topic_by_id(&topic.topic_id)?.partitions.len()),
     });
     let names = names.into_iter().map(|name| (Some(name), protocol::Uuid::ZERO));
-    let refused = names.chain(states.into_iter().map(|topic| (topic.name, topic.topic_id)));
-    let refused: Vec<_> = refused
+    let rejected = names.chain(states.into_iter().map(|topic| (topic.name, topic.topic_id)));
+    let rejected: Vec<_> = rejected
         .map(|(name, topic_id)| DeletableTopicResult {
             name,
             topic_id,
@@ -112,7 +113,7 @@ pub(crate) async fn delete_topics(
         })
         .collect();
     let mut response = handle(request).await;
-    response.responses.extend(refused);
+    response.responses.extend(rejected);
     DeleteTopicsResponse { throttle_time_ms: throttle_time_ms(budget.delay_ms), ..response }
 }
 
@@ -129,8 +130,8 @@ struct Budget<'a> {
 }
 
 impl<'a> Budget<'a> {
-    fn of(broker: &'a Broker, ctx: &'a RequestContext, is_strict: bool) -> Option<Self> {
-        let quota = quota_of(&broker.usage, broker.image().quotas().all(), ctx, Kind::Mutation)?;
+    fn for_request(broker: &'a Broker, ctx: &'a RequestContext, is_strict: bool) -> Option<Self> {
+        let quota = quota_for(&broker.usage, broker.image().quotas().all(), ctx, Kind::Mutation)?;
         Some(Self { broker, quota, is_strict, delay_ms: 0 })
     }
 

@@ -68,7 +68,7 @@ fn check(
     request: &OffsetCommitRequest,
     version: i16,
 ) -> (Vec<CommitPartition>, Vec<Vec<ErrorCode>>) {
-    let (image, longest) = (images.load(), longest_metadata(configs));
+    let (image, max) = (images.load(), max_metadata_bytes(configs));
     let mut commits = Vec::new();
     let codes = request.topics.iter().map(|topic| {
         let (found, unknown) = if version >= TOPIC_IDS_FROM {
@@ -76,14 +76,14 @@ fn check(
         } else {
             (image.topic(&topic.name), ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
         };
-        check_topic(topic, found.map(|t| &**t), unknown, longest, &mut commits)
+        check_topic(topic, found.map(|t| &**t), unknown, max, &mut commits)
     });
     let codes = codes.collect();
     (commits, codes)
 }
 
 /// `offset.metadata.max.bytes`
-pub(super) fn longest_metadata(configs: &Configs) -> usize {
+pub(super) fn max_metadata_bytes(configs: &Configs) -> usize {
     usize::try_from(configs.static_long("offset.metadata.max.bytes")).unwrap_or(0)
 }
 
@@ -92,7 +92,7 @@ pub(super) fn check_topic(
     topic: &OffsetCommitRequestTopic,
     found: Option<&TopicImage>,
     unknown: ErrorCode,
-    longest_metadata: usize,
+    max_metadata_bytes: usize,
     commits: &mut Vec<CommitPartition>,
 ) -> Vec<ErrorCode> {
     let check = |partition: &OffsetCommitRequestPartition| {
@@ -101,7 +101,7 @@ pub(super) fn check_topic(
         if found.partition(partition.partition_index).is_none() {
             return ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
         }
-        if metadata.len() > longest_metadata {
+        if metadata.len() > max_metadata_bytes {
             return ErrorCode::OFFSET_METADATA_TOO_LARGE;
         }
         commits.push(CommitPartition {

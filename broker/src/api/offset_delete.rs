@@ -24,14 +24,14 @@ pub(crate) async fn handle(
         };
     }
     let image = images.load();
-    let known: Vec<(Str, i32)> = request
+    let existing: Vec<(Str, i32)> = request
         .topics
         .iter()
         .flat_map(|topic| topic.partitions.iter().map(|p| (&topic.name, p.partition_index)))
         .filter(|(topic, partition)| image.partition(topic, *partition).is_some())
         .map(|(topic, partition)| (topic.clone(), partition))
         .collect();
-    let codes = match coordinator.delete_offsets(&request.group_id, &known).await {
+    let codes = match coordinator.delete_offsets(&request.group_id, &existing).await {
         Ok(codes) => codes,
         Err(error) => {
             return OffsetDeleteResponse { error_code: error.into(), ..Default::default() };

@@ -49,11 +49,11 @@ fn one_group(
     request: &OffsetFetchRequest,
     version: i16,
 ) -> OffsetFetchResponse {
-    let asked: Option<Vec<(Str, Vec<i32>)>> = request.topics.as_ref().map(|topics| {
+    let requested: Option<Vec<(Str, Vec<i32>)>> = request.topics.as_ref().map(|topics| {
         topics.iter().map(|t| (t.name.clone(), t.partition_indexes.clone())).collect()
     });
     let (error, topics) =
-        match coordinator.fetch(&request.group_id, asked.as_deref(), request.require_stable) {
+        match coordinator.fetch(&request.group_id, requested.as_deref(), request.require_stable) {
             Ok(topics) => {
                 let found =
                     |(name, partitions): (Str, Vec<FetchedOffset>)| OffsetFetchResponseTopic {
@@ -84,10 +84,10 @@ fn group_by_topic_names(
     group: OffsetFetchRequestGroup,
     require_stable: bool,
 ) -> OffsetFetchResponseGroup {
-    let asked: Option<Vec<(Str, Vec<i32>)>> = group.topics.map(|topics| {
+    let requested: Option<Vec<(Str, Vec<i32>)>> = group.topics.map(|topics| {
         topics.into_iter().map(|topic| (topic.name, topic.partition_indexes)).collect()
     });
-    match coordinator.fetch(&group.group_id, asked.as_deref(), require_stable) {
+    match coordinator.fetch(&group.group_id, requested.as_deref(), require_stable) {
         Err(error) => failed_group(group.group_id, error),
         Ok(topics) => {
             let topics = topics.into_iter().map(|(name, partitions)| OffsetFetchResponseTopics {
@@ -95,7 +95,7 @@ fn group_by_topic_names(
                 topic_id: Uuid::ZERO,
                 partitions: partitions.into_iter().map(partition).collect(),
             });
-            answered_group(group.group_id, topics.collect())
+            group_response(group.group_id, topics.collect())
         }
     }
 }
@@ -108,7 +108,7 @@ fn group_by_topic_ids(
     group: OffsetFetchRequestGroup,
     require_stable: bool,
 ) -> OffsetFetchResponseGroup {
-    let Some(asked) = group.topics else {
+    let Some(requested) = group.topics else {
         return match coordinator.fetch(&group.group_id, None, require_stable) {
             Err(error) => failed_group(group.group_id, error),
             Ok(topics) => {
@@ -116,12 +116,12 @@ fn group_by_topic_ids(
                     let topic_id = image.topic(&name)?.id;
                     Some(by_id(topic_id, partitions))
                 });
-                answered_group(group.group_id, topics.collect())
+                group_response(group.group_id, topics.collect())
             }
         };
     };
-    let mut topics = Vec::with_capacity(asked.len());
-    for topic in asked {
+    let mut topics = Vec::with_capacity(requested.len());
+    for topic in requested {
         let Some(found) = image.topic_by_id(&topic.topic_id) else {
             let unknown = |p: &i32| partition(FetchedOffset::none(*p, ErrorCode::UNKNOWN_TOPIC_ID));
             topics.push(OffsetFetchResponseTopics {
@@ -131,8 +131,8 @@ fn group_by_topic_ids(
             });
             continue;
         };
-        let wanted = [(found.name.clone(), topic.partition_indexes)];
-        match coordinator.fetch(&group.group_id, Some(&wanted), require_stable) {
+        let query = [(found.name.clone(), topic.partition_indexes)];
+        match coordinator.fetch(&group.group_id, Some(&query), require_stable) {
             Err(error) => return failed_group(group.group_id, error),
             Ok(fetched) => {
                 topics.extend(fetched.into_iter().map(|(_, p)| by_id(topic.topic_id, p)));
@@ -144,7 +144,7 @@ fn group_by_topic_ids(
     {
         return failed_group(group.group_id, error);
     }
-    answered_group(group.group_id, topics)
+    group_response(group.group_id, topics)
 }
 
 fn by_id(topic_id: Uuid, partitions: Vec<FetchedOffset>) -> OffsetFetchResponseTopics {
@@ -155,7 +155,7 @@ fn by_id(topic_id: Uuid, partitions: Vec<FetchedOffset>) -> OffsetFetchResponseT
     }
 }
 
-fn answered_group(
+fn group_response(
     group_id: Str,
     topics: Vec<OffsetFetchResponseTopics>,
 ) -> OffsetFetchResponseGroup {

@@ -19,8 +19,8 @@ pub(crate) async fn handle(
 ) -> OffsetForLeaderEpochResponse {
     let view = replicas.view();
     let topics = request.topics.into_iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|wanted| {
-            let found = find(&view, &topic.topic, wanted);
+        let partitions = topic.partitions.iter().map(|requested| {
+            let found = find(&view, &topic.topic, requested);
             let (code, (leader_epoch, end_offset)) = match found {
                 // The epoch is unknown.
                 Ok(found) => (ErrorCode::NONE, found.unwrap_or((-1, -1))),
@@ -28,7 +28,7 @@ pub(crate) async fn handle(
             };
             EpochEndOffset {
                 error_code: code.0,
-                partition: wanted.partition,
+                partition: requested.partition,
                 leader_epoch,
                 end_offset,
             }
@@ -42,9 +42,9 @@ pub(crate) async fn handle(
 fn find(
     view: &PartitionsView,
     topic: &str,
-    wanted: &OffsetForLeaderPartition,
+    requested: &OffsetForLeaderPartition,
 ) -> Result<Option<(i32, i64)>, ErrorCode> {
     let topic = view.by_name(topic).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
-    let partition = topic.partition(wanted.partition)?;
-    partition.end_offset_for_epoch(wanted.leader_epoch, wanted.current_leader_epoch)
+    let partition = topic.partition(requested.partition)?;
+    partition.end_offset_for_epoch(requested.leader_epoch, requested.current_leader_epoch)
 }

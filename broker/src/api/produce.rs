@@ -23,7 +23,7 @@ use crate::connection::{Reply, encode};
 use crate::context::Broker;
 use crate::partition::{
     Accepted, CommitOutcome, CommitWait, HostedTopic, PartitionsView, PendingCommit, Produce,
-    Refusal, Verification,
+    ProduceError, Verification,
 };
 use crate::session::{CloseReason, RequestContext};
 
@@ -34,28 +34,28 @@ const MAX_TIMEOUT_MS: u64 = 10 * 60 * 1000;
 /// partition without followers must succeed even if that timeout is zero.
 const MIN_FLUSH_TIMEOUT_MS: u64 = 10_000;
 
-/// Appends to all partitions on the connection's task, then waits if acks=all. `refused` holds the
+/// Appends to all partitions on the connection's task, then waits if acks=all. `denied` holds the
 /// topics that the authorizer removed.
 pub(crate) fn handle(
     broker: &Arc<Broker>,
     ctx: RequestContext,
     request: ProduceRequest,
-    refused: Vec<TopicProduceResponse>,
+    denied: Vec<TopicProduceResponse>,
 ) -> Result<Reply, CloseReason> {
     if request.transactional_id.is_some() && request.acks != IMPORT_ACKS {
-        return transactional::handle(broker, ctx, request, refused);
+        return transactional::handle(broker, ctx, request, denied);
     }
-    append(broker, ctx, &request, refused, &[])
+    append(broker, ctx, &request, denied, &[])
 }
 
-/// Appends the batches. `shown` has each batch's verification result, or is empty if none was
+/// Appends the batches. `verifications` has each batch's verification result, or is empty if none was
 /// needed.
 fn append(
     broker: &Arc<Broker>,
     ctx: RequestContext,
     request: &ProduceRequest,
-    refused: Vec<TopicProduceResponse>,
-    shown: &[Result<Option<Verification>, ErrorCode>],
+    denied: Vec<TopicProduceResponse>,
+    verifications: &[Result<Option<Verification>, ErrorCode>],
 ) -> Result<Reply, CloseReason> {
     let acks = request.acks;
     let is_import = acks == IMPORT_ACKS;
@@ -72,54 +72,55 @@ fn append(
         failed: None,
         parts: 0,
         is_transactional: request.transactional_id.is_some(),
-        shown,
+        verifications,
     };
     let mut responses: Vec<_> =
         request.topic_data.iter().map(|topic| append.topic(topic)).collect();
-    let denied = refused.iter().find_map(|topic| topic.partition_responses.first());
-    let failed = append.failed.or(denied.map(|partition| ErrorCode(partition.error_code)));
+    let first_denied = denied.iter().find_map(|topic| topic.partition_responses.first());
+    let failed = append.failed.or(first_denied.map(|partition| ErrorCode(partition.error_code)));
     let commit = append.commit;
-    responses.extend(refused);
-    let answer = Answer { ctx, response: ProduceResponse { responses, ..Default::default() } };
+    responses.extend(denied);
+    let pending =
+        PendingResponse { ctx, response: ProduceResponse { responses, ..Default::default() } };
     let Some(wait) = wait else {
         return match (acks, failed) {
             (0, None) => Ok(Reply::Nothing),
             (0, Some(code)) => Err(CloseReason::UnacknowledgedProduce(code.name())),
-            (_, None) => Ok(Reply::Now(answer.encode()?)),
-            (_, Some(_)) => Ok(Reply::Now(answer.named(broker).encode()?)),
+            (_, None) => Ok(Reply::Now(pending.encode()?)),
+            (_, Some(_)) => Ok(Reply::Now(pending.with_leader_hints(broker).encode()?)),
         };
     };
     if let Some(outcome) = wait.outcome() {
-        return Ok(Reply::Now(answer.committed(broker, &outcome)?));
+        return Ok(Reply::Now(pending.committed(broker, &outcome)?));
     }
     let timeout_ms = u64::try_from(request.timeout_ms).unwrap_or(0).min(MAX_TIMEOUT_MS);
     let broker = Arc::clone(broker);
     Ok(Reply::Later(Box::pin(async move {
         // The connection polls a group of requests together.
         drop(commit);
-        let mut outcome = wait.ended_within(Duration::from_millis(timeout_ms)).await;
-        if outcome.all().is_err() && !answer.awaits_followers(&broker, &outcome) {
+        let mut outcome = wait.wait_timeout(Duration::from_millis(timeout_ms)).await;
+        if outcome.all().is_err() && !pending.awaits_followers(&broker, &outcome) {
             let rest_ms = MIN_FLUSH_TIMEOUT_MS.saturating_sub(timeout_ms);
-            outcome = wait.ended_within(Duration::from_millis(rest_ms)).await;
+            outcome = wait.wait_timeout(Duration::from_millis(rest_ms)).await;
         }
-        answer.committed(&broker, &outcome)
+        pending.committed(&broker, &outcome)
     })))
 }
 
 /// A pending response for appended batches.
-struct Answer {
+struct PendingResponse {
     ctx: RequestContext,
     response: ProduceResponse,
 }
 
-impl Answer {
+impl PendingResponse {
     /// Builds the acks=all response, in which only committed partitions succeed.
     fn committed(
         mut self,
         broker: &Broker,
         outcome: &CommitOutcome,
     ) -> Result<Vec<protocol::Segment>, CloseReason> {
-        let mut wrong = false;
+        let mut needs_hint = false;
         let partitions =
             self.response.responses.iter_mut().flat_map(|t| &mut t.partition_responses);
         for (part, partition) in partitions.enumerate() {
@@ -128,9 +129,9 @@ impl Answer {
                 partition.error_code = code.0;
                 partition.base_offset = -1;
             }
-            wrong |= partition.error_code != ErrorCode::NONE.0;
+            needs_hint |= partition.error_code != ErrorCode::NONE.0;
         }
-        if wrong { self.named(broker).encode() } else { self.encode() }
+        if needs_hint { self.with_leader_hints(broker).encode() } else { self.encode() }
     }
 
     /// Returns whether a partition that is still pending has in-sync followers.
@@ -146,8 +147,8 @@ impl Answer {
         })
     }
 
-    fn named(mut self, broker: &Broker) -> Self {
-        name_leaders(broker, &self.ctx, &mut self.response);
+    fn with_leader_hints(mut self, broker: &Broker) -> Self {
+        add_leader_hints(broker, &self.ctx, &mut self.response);
         self
     }
 
@@ -157,7 +158,7 @@ impl Answer {
 }
 
 /// Adds leader hints for partitions led elsewhere (KIP-951).
-fn name_leaders(broker: &Broker, ctx: &RequestContext, response: &mut ProduceResponse) {
+fn add_leader_hints(broker: &Broker, ctx: &RequestContext, response: &mut ProduceResponse) {
     let version = ctx.api_version;
     if version < leader_hint::PRODUCE_VERSION {
         return;
@@ -165,8 +166,10 @@ fn name_leaders(broker: &Broker, ctx: &RequestContext, response: &mut ProduceRes
     let mut hints = Hints::new(&broker.listeners, &ctx.identity.listener);
     let mut image = None;
     for topic in &mut response.responses {
-        let wrong = |p: &&mut PartitionProduceResponse| leader_hint::helps(ErrorCode(p.error_code));
-        for partition in topic.partition_responses.iter_mut().filter(wrong) {
+        let needs_hint = |p: &&mut PartitionProduceResponse| {
+            leader_hint::is_stale_leader_error(ErrorCode(p.error_code))
+        };
+        for partition in topic.partition_responses.iter_mut().filter(needs_hint) {
             let image = image.get_or_insert_with(|| broker.image());
             let found = if version >= TOPIC_ID_VERSION {
                 image.topic_by_id(&topic.topic_id)
@@ -202,7 +205,7 @@ struct Append<'a> {
     /// Number of partitions so far, used to index wait failures.
     parts: usize,
     is_transactional: bool,
-    shown: &'a [Result<Option<Verification>, ErrorCode>],
+    verifications: &'a [Result<Option<Verification>, ErrorCode>],
 }
 
 fn find<'v>(
@@ -226,8 +229,10 @@ impl Append<'_> {
             let part = self.parts;
             self.parts += 1;
             let result = if self.valid_acks {
-                hosted.and_then(|topic| topic.partition(data.index)).map_err(Refusal::of).and_then(
-                    |partition| {
+                hosted
+                    .and_then(|topic| topic.partition(data.index))
+                    .map_err(ProduceError::new)
+                    .and_then(|partition| {
                         let records = data.records.as_ref();
                         let wait = self.wait.map(|wait| (wait, part));
                         if wait.is_some() {
@@ -237,10 +242,9 @@ impl Append<'_> {
                             return partition.import(records, wait, self.now_ms);
                         }
                         partition.append(records, self.produce(part)?, wait, self.now_ms)
-                    },
-                )
+                    })
             } else {
-                Err(Refusal::of(ErrorCode::INVALID_REQUIRED_ACKS))
+                Err(ProduceError::new(ErrorCode::INVALID_REQUIRED_ACKS))
             };
             let bytes = data.records.as_ref().map_or(0, bytes::Bytes::len);
             partition_responses.push(self.partition(data.index, bytes, result));
@@ -252,12 +256,12 @@ impl Append<'_> {
         }
     }
 
-    fn produce(&self, part: usize) -> Result<Produce, Refusal> {
-        let verification = self.shown.get(part).copied().unwrap_or(Ok(None));
+    fn produce(&self, part: usize) -> Result<Produce, ProduceError> {
+        let verification = self.verifications.get(part).copied().unwrap_or(Ok(None));
         Ok(Produce {
             version: self.version,
             is_transactional: self.is_transactional,
-            verification: verification.map_err(Refusal::of)?,
+            verification: verification.map_err(ProduceError::new)?,
         })
     }
 
@@ -265,7 +269,7 @@ impl Append<'_> {
         &mut self,
         index: i32,
         bytes: usize,
-        result: Result<Accepted, Refusal>,
+        result: Result<Accepted, ProduceError>,
     ) -> PartitionProduceResponse {
         match result {
             Ok(accepted) => {
@@ -279,21 +283,21 @@ impl Append<'_> {
                     ..Default::default()
                 }
             }
-            Err(refusal) => {
-                self.failed.get_or_insert(refusal.code);
-                self.broker.metrics.partition_error(ApiKey::Produce, refusal.code);
+            Err(error) => {
+                self.failed.get_or_insert(error.code);
+                self.broker.metrics.partition_error(ApiKey::Produce, error.code);
                 let record_error = |(batch_index, reason): (i32, &'static str)| {
                     let batch_index_error_message = Some(Str::from(reason));
                     BatchIndexAndErrorMessage { batch_index, batch_index_error_message }
                 };
                 PartitionProduceResponse {
                     index,
-                    error_code: refusal.code.0,
+                    error_code: error.code.0,
                     base_offset: -1,
                     log_append_time_ms: -1,
-                    log_start_offset: refusal.log_start_offset,
-                    record_errors: refusal.record_errors.into_iter().map(record_error).collect(),
-                    error_message: refusal.message.map(Str::from),
+                    log_start_offset: error.log_start_offset,
+                    record_errors: error.record_errors.into_iter().map(record_error).collect(),
+                    error_message: error.message.map(Str::from),
                     ..Default::default()
                 }
             }

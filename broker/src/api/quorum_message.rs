@@ -40,14 +40,14 @@ pub(crate) async fn handle(
     let sender = &request.sender_endpoint;
     let has_moved = !sender.host.is_empty()
         && message.from.id == request.node_id
-        && cluster.controllers.is_new_place(request.node_id, &sender.host, sender.port);
+        && cluster.controllers.is_new_address(request.node_id, &sender.host, sender.port);
     if has_moved && cluster.quorum.status().await.is_some_and(|status| status.shows_place(&message))
     {
         cluster.controllers.announced(request.node_id, &sender.host, sender.port);
     }
-    let answered = cluster.quorum.message(request.node_id, message);
-    match tokio::time::timeout(TIMEOUT, answered).await {
-        Ok(Some(response)) => answer(cluster, listeners, &response),
+    let pending = cluster.quorum.message(request.node_id, message);
+    match tokio::time::timeout(TIMEOUT, pending).await {
+        Ok(Some(response)) => build_response(cluster, listeners, &response),
         Ok(None) => failed(ErrorCode::BROKER_NOT_AVAILABLE),
         Err(_) => failed(ErrorCode::REQUEST_TIMED_OUT),
     }
@@ -55,7 +55,11 @@ pub(crate) async fn handle(
 
 /// Builds the response with the leader's address, since the sender may know only the initial
 /// voters.
-fn answer(cluster: &Cluster, listeners: &Listeners, response: &Response) -> QuorumMessageResponse {
+fn build_response(
+    cluster: &Cluster,
+    listeners: &Listeners,
+    response: &Response,
+) -> QuorumMessageResponse {
     let (host, port) =
         response.leader.and_then(|id| voter_address(cluster, listeners, id)).unwrap_or_default();
     QuorumMessageResponse {

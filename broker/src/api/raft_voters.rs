@@ -50,7 +50,7 @@ async fn change(
     match cluster.quorum.change_voters(change).await {
         Ok(()) => (0, None),
         Err(error) => {
-            let (code, message) = refusal(error);
+            let (code, message) = error_code_and_message(error);
             (code.0, Some(Str::from(message)))
         }
     }
@@ -63,13 +63,16 @@ async fn lacks_directory(quorum: &QuorumHandle, change: VoterChange) -> bool {
         VoterChange::Add(voter) => voter.directory_id.is_zero(),
         VoterChange::Remove(voter) if voter.directory_id.is_zero() => {
             let status = quorum.status().await.unwrap_or_default();
-            !status.voters.iter().any(|of| of.id == voter.id && of.directory_id.is_zero())
+            !status
+                .voters
+                .iter()
+                .any(|member| member.id == voter.id && member.directory_id.is_zero())
         }
         VoterChange::Remove(_) => false,
     }
 }
 
-fn refusal(error: Option<ChangeVotersError>) -> (ErrorCode, String) {
+fn error_code_and_message(error: Option<ChangeVotersError>) -> (ErrorCode, String) {
     let Some(error) = error else {
         let stopping = ErrorCode::BROKER_NOT_AVAILABLE;
         return (stopping, stopping.message().to_owned());

@@ -17,7 +17,7 @@ pub(super) fn add_brokers(
     (listeners, listener): (&Listeners, &str),
     version: i16,
 ) {
-    let mut without = Vec::new();
+    let mut unreachable = Vec::new();
     for broker in image.brokers().filter(|broker| !broker.fenced) {
         match listeners.address_of(image, broker, listener) {
             Some((host, port)) => response.brokers.push(MetadataResponseBroker {
@@ -26,13 +26,13 @@ pub(super) fn add_brokers(
                 port: i32::from(port),
                 rack: broker.rack.clone(),
             }),
-            None => without.push(broker.id),
+            None => unreachable.push(broker.id),
         }
     }
-    if without.is_empty() {
+    if unreachable.is_empty() {
         return;
     }
-    if without.contains(&response.controller_id) {
+    if unreachable.contains(&response.controller_id) {
         // Any broker can forward requests to the controller.
         response.controller_id = response.brokers.first().map_or(-1, |broker| broker.node_id);
     }
@@ -42,9 +42,9 @@ pub(super) fn add_brokers(
         ErrorCode::LEADER_NOT_AVAILABLE
     };
     for partition in response.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
-        let offline = partition.replica_nodes.iter().filter(|id| without.contains(id));
+        let offline = partition.replica_nodes.iter().filter(|id| unreachable.contains(id));
         partition.offline_replicas.extend(offline);
-        if without.contains(&partition.leader_id) {
+        if unreachable.contains(&partition.leader_id) {
             (partition.leader_id, partition.error_code) = (-1, code.0);
         }
     }

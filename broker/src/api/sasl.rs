@@ -1,4 +1,4 @@
-//! SaslHandshake and SaslAuthenticate when no authentication is expected. [`crate::login`] handles
+//! SaslHandshake and SaslAuthenticate when no authentication is expected. [`crate::authentication`] handles
 //! the normal case.
 
 use protocol::messages::{

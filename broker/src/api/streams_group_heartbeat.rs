@@ -12,7 +12,7 @@ use protocol::messages::{
 use protocol::{ApiKey, ErrorCode, Str};
 use quorum::controller::{MAX_PARTITIONS_PER_REQUEST, check_topic_name};
 
-use super::metadata::by_default;
+use super::metadata::with_defaults;
 use super::rules::Access;
 use crate::cluster::to_controller;
 use crate::config::Configs;
@@ -33,25 +33,27 @@ pub(crate) async fn handle(
     _version: i16,
 ) -> StreamsGroupHeartbeatResponse {
     if !broker.groups.serves_streams_groups() {
-        let why = "Streams groups need the feature streams.version=1, and streams in group.coordinator.rebalance.protocols.";
-        return StreamsAnswer::refused(ErrorCode::UNSUPPORTED_VERSION, why).response;
+        let reason = "Streams groups need the feature streams.version=1, and streams in group.coordinator.rebalance.protocols.";
+        return StreamsAnswer::refused(ErrorCode::UNSUPPORTED_VERSION, reason).response;
     }
-    if let Err(why) = request.topology.iter().try_for_each(check_names) {
-        return StreamsAnswer::refused(ErrorCode::STREAMS_INVALID_TOPOLOGY, why).response;
+    if let Err(reason) = request.topology.iter().try_for_each(check_names) {
+        return StreamsAnswer::refused(ErrorCode::STREAMS_INVALID_TOPOLOGY, reason).response;
     }
-    let beat = StreamsHeartbeat {
+    let heartbeat = StreamsHeartbeat {
         request,
         client_id: Str::copy(ctx.client_id.as_deref().unwrap_or_default()),
         client_host: Str::from(format!("/{}", ctx.identity.peer.ip())),
     };
     let StreamsAnswer { mut response, missing_topics } =
-        broker.groups.streams_heartbeat(&beat).await;
+        broker.groups.streams_heartbeat(&heartbeat).await;
     if !missing_topics.is_empty()
-        && let Err(why) = create(broker, ctx, &missing_topics).await
+        && let Err(reason) = create(broker, ctx, &missing_topics).await
     {
         let statuses = response.status.iter_mut().flatten();
-        for status in statuses.filter(|of| of.status_code == Status::MissingInternalTopics as i8) {
-            status.status_detail = format!("{} {why}", status.status_detail).into();
+        for status in
+            statuses.filter(|status| status.status_code == Status::MissingInternalTopics as i8)
+        {
+            status.status_detail = format!("{} {reason}", status.status_detail).into();
         }
     }
     response
@@ -59,7 +61,7 @@ pub(crate) async fn handle(
 
 pub(crate) fn check_names(topology: &Topology) -> Result<(), String> {
     for name in topic_names(topology) {
-        check_topic_name(name).map_err(|why| format!("A topic of the topology: {why}"))?;
+        check_topic_name(name).map_err(|reason| format!("A topic of the topology: {reason}"))?;
         if is_internal(name) {
             return Err(format!("A topology can't use the internal broker topic {name}."));
         }
@@ -68,10 +70,11 @@ pub(crate) fn check_names(topology: &Topology) -> Result<(), String> {
 }
 
 pub(crate) fn topic_names(topology: &Topology) -> impl Iterator<Item = &Str> {
-    topology.subtopologies.iter().flat_map(|of| {
-        let internal = of.repartition_source_topics.iter().chain(&of.state_changelog_topics);
-        let named = of.source_topics.iter().chain(&of.repartition_sink_topics);
-        named.chain(internal.map(|topic| &topic.name))
+    topology.subtopologies.iter().flat_map(|subtopology| {
+        let internal =
+            subtopology.repartition_source_topics.iter().chain(&subtopology.state_changelog_topics);
+        let external = subtopology.source_topics.iter().chain(&subtopology.repartition_sink_topics);
+        external.chain(internal.map(|topic| &topic.name))
     })
 }
 
@@ -81,7 +84,7 @@ fn authorize_creation(
     ctx: &RequestContext,
     missing: &[InternalTopic],
 ) -> Result<(), String> {
-    let Some(access) = Access::of(broker, ctx, ApiKey::StreamsGroupHeartbeat) else {
+    let Some(access) = Access::for_request(broker, ctx, ApiKey::StreamsGroupHeartbeat) else {
         return Ok(());
     };
     let names = || missing.iter().map(|topic| &topic.name);
@@ -112,27 +115,29 @@ async fn create(
     }
     let timeout_ms = CREATE_TIMEOUT.as_millis() as i32;
     let request = CreateTopicsRequest { topics, timeout_ms, ..Default::default() };
-    let answer = to_controller::call(&broker.cluster, &request, CREATE_TIMEOUT).await;
-    let answer = answer.map_err(|error| format!("They are not created yet: {error}"))?;
+    let response = to_controller::call(&broker.cluster, &request, CREATE_TIMEOUT).await;
+    let response = response.map_err(|error| format!("They are not created yet: {error}"))?;
     // Another member's heartbeat may have been faster.
-    let are_there = [ErrorCode::NONE.0, ErrorCode::TOPIC_ALREADY_EXISTS.0];
-    match answer.topics.into_iter().find(|topic| !are_there.contains(&topic.error_code)) {
+    let success_codes = [ErrorCode::NONE.0, ErrorCode::TOPIC_ALREADY_EXISTS.0];
+    match response.topics.into_iter().find(|topic| !success_codes.contains(&topic.error_code)) {
         None => Ok(()),
         Some(topic) => {
-            let why = topic.error_message.unwrap_or(ErrorCode(topic.error_code).message().into());
-            Err(format!("Topic {} cannot be created: {why}", topic.name))
+            let reason =
+                topic.error_message.unwrap_or(ErrorCode(topic.error_code).message().into());
+            Err(format!("Topic {} cannot be created: {reason}", topic.name))
         }
     }
 }
 
 fn creatable(configs: &Configs, topic: &InternalTopic) -> CreatableTopic {
-    let mut creatable = by_default(configs, &topic.name);
+    let mut creatable = with_defaults(configs, &topic.name);
     creatable.num_partitions = topic.partitions;
     if topic.replication_factor > 0 {
         creatable.replication_factor = topic.replication_factor;
     }
-    let own = topic.topic_configs.iter().cloned();
-    creatable.configs =
-        own.map(|of| CreatableTopicConfig { name: of.key, value: Some(of.value) }).collect();
+    let configs = topic.topic_configs.iter().cloned();
+    creatable.configs = configs
+        .map(|config| CreatableTopicConfig { name: config.key, value: Some(config.value) })
+        .collect();
     creatable
 }

@@ -14,16 +14,16 @@ pub(crate) async fn handle(
     request: SyncGroupRequest,
     _version: i16,
 ) -> SyncGroupResponse {
-    let answer = if request.group_id.is_empty() {
+    let outcome = if request.group_id.is_empty() {
         SyncAnswer::error(ErrorCode::INVALID_GROUP_ID)
     } else {
         coordinator.sync(&request.group_id, sync(&request)).await
     };
     SyncGroupResponse {
-        error_code: answer.error.into(),
-        protocol_type: answer.protocol_type,
-        protocol_name: answer.protocol_name,
-        assignment: answer.assignment,
+        error_code: outcome.error.into(),
+        protocol_type: outcome.protocol_type,
+        protocol_name: outcome.protocol_name,
+        assignment: outcome.assignment,
         ..Default::default()
     }
 }

@@ -14,13 +14,13 @@ use protocol::messages::txn_offset_commit_response::{
 use protocol::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 use protocol::{ErrorCode, Str, Uuid};
 
-use super::offset_commit::{check_topic, longest_metadata};
+use super::offset_commit::{check_topic, max_metadata_bytes};
 use crate::config::Configs;
 use crate::context::Broker;
 use crate::group::{Begin, CommitPartition, Committer};
 use crate::image_cell::ImageCell;
 use crate::session::RequestContext;
-use crate::transactions::{self, Writer};
+use crate::transactions::{self, ProducerContext};
 
 /// First version whose senders know that a coordinator may be loading.
 const LOADING_FROM: i16 = 2;
@@ -28,7 +28,7 @@ const LOADING_FROM: i16 = 2;
 const ABORTABLE_FROM: i16 = 4;
 /// First version that adds the group's partition to the transaction (KIP-890); its producers get a
 /// new epoch with each one.
-const ADDS_FROM: i16 = 5;
+const IMPLICIT_ADD_FROM: i16 = 5;
 
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
@@ -41,7 +41,7 @@ pub(crate) async fn handle(
         true => Ok(()),
         false => commit(broker, &request, version, &commits).await,
     };
-    let error = result.err().map(|error| known_to(version, error));
+    let error = result.err().map(|error| error_for_version(version, error));
     let topics = request.topics.into_iter().zip(codes).map(|(topic, codes)| {
         let partitions = topic.partitions.iter().zip(codes).map(|(partition, checked)| {
             // Valid partitions get the coordinator's result.
@@ -77,28 +77,31 @@ async fn commit(
         retention_ms: None,
         unknown_group: ErrorCode::ILLEGAL_GENERATION,
     };
-    let adds = version >= ADDS_FROM;
-    let writer = Writer {
+    let adds_implicitly = version >= IMPLICIT_ADD_FROM;
+    let context = ProducerContext {
         transactional_id: &request.transactional_id,
         producer_id: producer.id,
         producer_epoch: producer.epoch,
-        adds,
+        adds_implicitly,
     };
     let verify = async |partition, begin: &Begin<'_>| {
-        let asked = (Str::from(OFFSETS_TOPIC), partition);
-        let (begun, codes) =
-            transactions::verify(&broker.transactions, &broker.cluster, writer, || {
-                let begun = begin();
-                let asks = matches!(begun, Ok(Some(_)));
-                (begun, if asks { vec![asked.clone()] } else { Vec::new() })
+        let topic_partition = (Str::from(OFFSETS_TOPIC), partition);
+        let (verification, codes) =
+            transactions::verify(&broker.transactions, &broker.cluster, context, || {
+                let verification = begin();
+                let needs_verification = matches!(verification, Ok(Some(_)));
+                (
+                    verification,
+                    if needs_verification { vec![topic_partition.clone()] } else { Vec::new() },
+                )
             })
             .await;
-        match codes.get(&asked).copied() {
-            None | Some(ErrorCode::NONE) => begun,
+        match codes.get(&topic_partition).copied() {
+            None | Some(ErrorCode::NONE) => verification,
             Some(error) => Err(error),
         }
     };
-    broker.groups.commit_within((producer, adds), &committer, commits, verify).await
+    broker.groups.commit_within((producer, adds_implicitly), &committer, commits, verify).await
 }
 
 /// Returns the valid offsets and an error code per partition.
@@ -107,30 +110,30 @@ fn check(
     configs: &Configs,
     request: &TxnOffsetCommitRequest,
 ) -> (Vec<CommitPartition>, Vec<Vec<ErrorCode>>) {
-    let (image, longest) = (images.load(), longest_metadata(configs));
+    let (image, max) = (images.load(), max_metadata_bytes(configs));
     let mut commits = Vec::new();
     let codes = request.topics.iter().map(|topic| {
         let found = image.topic(&topic.name).map(|found| &**found);
         let unknown = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
-        check_topic(&as_offset_commit(topic), found, unknown, longest, &mut commits)
+        check_topic(&as_offset_commit(topic), found, unknown, max, &mut commits)
     });
     let codes = codes.collect();
     (commits, codes)
 }
 
 fn as_offset_commit(topic: &TxnOffsetCommitRequestTopic) -> OffsetCommitRequestTopic {
-    let partitions = topic.partitions.iter().map(|of| OffsetCommitRequestPartition {
-        partition_index: of.partition_index,
-        committed_offset: of.committed_offset,
-        committed_leader_epoch: of.committed_leader_epoch,
-        committed_metadata: of.committed_metadata.clone(),
+    let partitions = topic.partitions.iter().map(|partition| OffsetCommitRequestPartition {
+        partition_index: partition.partition_index,
+        committed_offset: partition.committed_offset,
+        committed_leader_epoch: partition.committed_leader_epoch,
+        committed_metadata: partition.committed_metadata.clone(),
     });
     let partitions = partitions.collect();
     OffsetCommitRequestTopic { name: topic.name.clone(), topic_id: Uuid::ZERO, partitions }
 }
 
 /// Maps an error to a code that this version supports.
-fn known_to(version: i16, error: ErrorCode) -> ErrorCode {
+fn error_for_version(version: i16, error: ErrorCode) -> ErrorCode {
     match error {
         // Verification failed. The producer should retry on this same group coordinator.
         ErrorCode::NETWORK_EXCEPTION if version >= LOADING_FROM => {
@@ -165,7 +168,12 @@ mod tests {
             (0, E::INVALID_PRODUCER_EPOCH, E::INVALID_PRODUCER_EPOCH),
         ];
         for (version, error, want) in table {
-            assert_eq!(known_to(version, error), want, "{} in version {version}", error.name());
+            assert_eq!(
+                error_for_version(version, error),
+                want,
+                "{} in version {version}",
+                error.name()
+            );
         }
     }
 }

@@ -4,7 +4,7 @@ use protocol::Str;
 use protocol::messages::{UnregisterBrokerRequest, UnregisterBrokerResponse};
 use quorum::controller::UnregisterBroker;
 
-use super::refusal;
+use super::submit_error_response;
 use crate::cluster::ControllerHandle;
 use crate::session::RequestContext;
 
@@ -18,7 +18,7 @@ pub(crate) async fn handle(
         match controller.submit(UnregisterBroker { broker_id: request.broker_id }).await {
             Ok(Ok(())) => (0, None),
             Ok(Err(error)) => (error.code().0, Some(Str::from(error.to_string()))),
-            Err(error) => refusal(&error),
+            Err(error) => submit_error_response(&error),
         };
     UnregisterBrokerResponse { error_code, error_message, ..Default::default() }
 }

@@ -9,7 +9,7 @@ use protocol::messages::{UpdateFeaturesRequest, UpdateFeaturesResponse};
 use protocol::{ErrorCode, Str};
 use quorum::controller::{FeatureUpdate, UpdateFeatures, UpdateFeaturesUnsafely};
 
-use super::refusal;
+use super::submit_error_response;
 use crate::cluster::Cluster;
 use crate::session::RequestContext;
 use crate::transactions::TransactionCoordinator;
@@ -55,11 +55,13 @@ async fn update(
     request: &UpdateFeaturesRequest,
     version: i16,
 ) -> Result<(), (i16, Option<Str>)> {
-    let not_now = |why: String| (ErrorCode::INVALID_UPDATE_VERSION.0, Some(Str::from(why)));
-    let kinds: Vec<i8> = request.feature_updates.iter().map(|of| kind(of, version)).collect();
-    if let Some(odd) = kinds.iter().find(|kind| !(UPGRADE..=UNSAFE_DOWNGRADE).contains(kind)) {
-        return Err(not_now(format!(
-            "invalid upgrade type {odd}; expected 1 (upgrade), 2 (safe downgrade) or 3 (unsafe downgrade)"
+    let invalid_update =
+        |reason: String| (ErrorCode::INVALID_UPDATE_VERSION.0, Some(Str::from(reason)));
+    let kinds: Vec<i8> =
+        request.feature_updates.iter().map(|update| kind(update, version)).collect();
+    if let Some(invalid) = kinds.iter().find(|kind| !(UPGRADE..=UNSAFE_DOWNGRADE).contains(kind)) {
+        return Err(invalid_update(format!(
+            "invalid upgrade type {invalid}; expected 1 (upgrade), 2 (safe downgrade) or 3 (unsafe downgrade)"
         )));
     }
     let updates = request.feature_updates.iter().zip(&kinds).map(|(update, kind)| FeatureUpdate {
@@ -67,24 +69,25 @@ async fn update(
         level: update.max_version_level,
         allow_downgrade: *kind != UPGRADE,
     });
-    let is_release = request.feature_updates.iter().any(|of| of.feature == "metadata.version");
+    let is_release =
+        request.feature_updates.iter().any(|update| update.feature == "metadata.version");
     let updates = updates.filter(|update| !is_no_op(update, is_release));
     let validate_only = version >= WITH_UPGRADE_TYPE && request.validate_only;
     let command = UpdateFeatures { updates: updates.collect(), validate_only };
-    if let Some(why) = support::missing(cluster, &command.updates).await {
-        return Err(not_now(why));
+    if let Some(reason) = support::missing(cluster, &command.updates).await {
+        return Err(invalid_update(reason));
     }
     // An unsafe downgrade of one feature must not bypass the checks on another.
     let submitted = if kinds.contains(&UNSAFE_DOWNGRADE) && !kinds.contains(&SAFE_DOWNGRADE) {
-        if let Some(why) = open_transactions::refusal(cluster, transactions, &command).await {
-            return Err(not_now(why));
+        if let Some(reason) = open_transactions::check(cluster, transactions, &command).await {
+            return Err(invalid_update(reason));
         }
         cluster.controller.submit(UpdateFeaturesUnsafely(command)).await
     } else {
         cluster.controller.submit(command).await
     };
-    let decided = submitted.map_err(|error| refusal(&error))?;
-    decided.map_err(|error| (error.code().0, Some(Str::from(error.to_string()))))
+    let result = submitted.map_err(|error| submit_error_response(&error))?;
+    result.map_err(|error| (error.code().0, Some(Str::from(error.to_string()))))
 }
 
 /// Returns whether an update concerns one of Kafka's features that has no level here.

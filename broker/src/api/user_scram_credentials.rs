@@ -15,11 +15,11 @@ use quorum::controller::{AlterCredentials, CredentialChange};
 use quorum::image::CredentialsImage;
 use security::sasl::scram::Hash;
 
-use super::refusal;
 use super::rules::{ClusterRequest, message};
+use super::submit_error_response;
+use crate::authentication::Authenticator;
+use crate::authentication::periodic::store_initial_users;
 use crate::image_cell::ImageCell;
-use crate::login::Authenticator;
-use crate::login::duties::store_initial_users;
 use crate::session::RequestContext;
 
 pub(crate) async fn describe(
@@ -31,13 +31,14 @@ pub(crate) async fn describe(
     let image = images.load();
     let mut is_repeated = BTreeMap::new();
     for user in request.users.iter().flatten() {
-        is_repeated.entry(&*user.name).and_modify(|again| *again = true).or_insert(false);
+        is_repeated.entry(&*user.name).and_modify(|repeated| *repeated = true).or_insert(false);
     }
     if is_repeated.is_empty() {
         is_repeated.extend(image.credentials().users().map(|user| (user, false)));
     }
-    let results =
-        is_repeated.into_iter().map(|(user, again)| described(image.credentials(), user, again));
+    let results = is_repeated
+        .into_iter()
+        .map(|(user, repeated)| described(image.credentials(), user, repeated));
     DescribeUserScramCredentialsResponse {
         results: results.collect(),
         error_message: None,
@@ -46,10 +47,10 @@ pub(crate) async fn describe(
 }
 
 fn described(image: &CredentialsImage, user: &str, is_repeated: bool) -> Described {
-    let refused = |code: ErrorCode, why: &str| Described {
+    let error_result = |code: ErrorCode, reason: &str| Described {
         user: Str::copy(user),
         error_code: code.0,
-        error_message: Some(Str::from(format!("{why}: {user}"))),
+        error_message: Some(Str::from(format!("{reason}: {user}"))),
         credential_infos: Vec::new(),
     };
     let info = |hash: Hash| {
@@ -58,11 +59,12 @@ fn described(image: &CredentialsImage, user: &str, is_repeated: bool) -> Describ
     };
     let credential_infos: Vec<_> = Hash::ALL.into_iter().filter_map(info).collect();
     if is_repeated {
-        let why = "Cannot describe SCRAM credentials for the same user twice in a single request";
-        refused(ErrorCode::DUPLICATE_RESOURCE, why)
+        let reason =
+            "Cannot describe SCRAM credentials for the same user twice in a single request";
+        error_result(ErrorCode::DUPLICATE_RESOURCE, reason)
     } else if credential_infos.is_empty() {
-        let why = "Attempt to describe a user credential that does not exist";
-        refused(ErrorCode::RESOURCE_NOT_FOUND, why)
+        let reason = "Attempt to describe a user credential that does not exist";
+        error_result(ErrorCode::RESOURCE_NOT_FOUND, reason)
     } else {
         Described { user: Str::copy(user), error_code: 0, error_message: None, credential_infos }
     }
@@ -74,15 +76,17 @@ pub(crate) async fn alter(
     request: AlterUserScramCredentialsRequest,
     _version: i16,
 ) -> AlterUserScramCredentialsResponse {
-    let removals =
-        request.deletions.iter().map(|of| CredentialChange::removal(&of.name, of.mechanism));
-    let upsertions = request.upsertions.iter().map(|of| {
+    let removals = request
+        .deletions
+        .iter()
+        .map(|change| CredentialChange::removal(&change.name, change.mechanism));
+    let upsertions = request.upsertions.iter().map(|change| {
         CredentialChange::upsertion(
-            &of.name,
-            of.mechanism,
-            of.iterations,
-            &of.salt,
-            &of.salted_password,
+            &change.name,
+            change.mechanism,
+            change.iterations,
+            &change.salt,
+            &change.salted_password,
         )
     });
     let command = AlterCredentials(removals.chain(upsertions).collect());
@@ -93,7 +97,7 @@ pub(crate) async fn alter(
     };
     let outcomes = match altered.await {
         Ok(outcomes) => outcomes,
-        Err(error) => return all_rejected(&request, refusal(&error)),
+        Err(error) => return all_rejected(&request, submit_error_response(&error)),
     };
     let results = outcomes.into_iter().map(|(user, outcome)| Altered {
         user: Str::from(user),
@@ -105,9 +109,9 @@ pub(crate) async fn alter(
 
 /// The users of a request, each once.
 fn users(request: &AlterUserScramCredentialsRequest) -> Vec<Str> {
-    let removed = request.deletions.iter().map(|of| of.name.clone());
+    let removed = request.deletions.iter().map(|change| change.name.clone());
     let mut users: Vec<_> =
-        removed.chain(request.upsertions.iter().map(|of| of.name.clone())).collect();
+        removed.chain(request.upsertions.iter().map(|change| change.name.clone())).collect();
     users.sort();
     users.dedup();
     users
@@ -123,7 +127,7 @@ fn all_rejected(
 }
 
 impl ClusterRequest for AlterUserScramCredentialsRequest {
-    fn refusal(&self, error: ErrorCode) -> AlterUserScramCredentialsResponse {
+    fn error_response(&self, error: ErrorCode) -> AlterUserScramCredentialsResponse {
         all_rejected(self, (error.0, message(error)))
     }
 
@@ -133,7 +137,7 @@ impl ClusterRequest for AlterUserScramCredentialsRequest {
 }
 
 impl ClusterRequest for DescribeUserScramCredentialsRequest {
-    fn refusal(&self, error: ErrorCode) -> DescribeUserScramCredentialsResponse {
+    fn error_response(&self, error: ErrorCode) -> DescribeUserScramCredentialsResponse {
         let (error_code, error_message) = (error.0, message(error));
         let result =
             Described { error_code, error_message: error_message.clone(), ..Default::default() };

@@ -26,15 +26,15 @@ pub(crate) async fn handle(
     WriteTxnMarkersResponse { markers: join_all(markers).await }
 }
 
-async fn write(broker: &Arc<Broker>, wanted: &WritableTxnMarker) -> WritableTxnMarkerResult {
+async fn write(broker: &Arc<Broker>, requested: &WritableTxnMarker) -> WritableTxnMarkerResult {
     let marker = Marker {
-        producer_id: wanted.producer_id,
-        producer_epoch: wanted.producer_epoch,
-        coordinator_epoch: wanted.coordinator_epoch,
-        is_commit: wanted.transaction_result,
-        transaction_version: wanted.transaction_version,
+        producer_id: requested.producer_id,
+        producer_epoch: requested.producer_epoch,
+        coordinator_epoch: requested.coordinator_epoch,
+        is_commit: requested.transaction_result,
+        transaction_version: requested.transaction_version,
     };
-    let topics = wanted.topics.iter().map(|topic| async {
+    let topics = requested.topics.iter().map(|topic| async {
         let partitions = topic.partition_indexes.iter().map(|index| async {
             let written = write_to(broker, &topic.name, *index, marker).await;
             let error_code = written.err().unwrap_or(ErrorCode::NONE).0;
@@ -44,7 +44,7 @@ async fn write(broker: &Arc<Broker>, wanted: &WritableTxnMarker) -> WritableTxnM
         WritableTxnMarkerTopicResult { name: topic.name.clone(), partitions }
     });
     let topics = join_all(topics).await;
-    WritableTxnMarkerResult { producer_id: wanted.producer_id, topics }
+    WritableTxnMarkerResult { producer_id: requested.producer_id, topics }
 }
 
 async fn write_to(
@@ -58,13 +58,13 @@ async fn write_to(
     }
     // Otherwise retries would write duplicate markers while the groups are loading.
     broker.groups.check_ready(partition)?;
-    let here = Arc::clone(broker);
+    let owned = Arc::clone(broker);
     // A disconnect cancels the request, but the groups must still learn of an appended marker.
     let written = broker.transactions.finish(async move {
-        let offset = here.partitions.write_marker(OFFSETS_TOPIC, partition, marker).await?;
+        let offset = owned.partitions.write_marker(OFFSETS_TOPIC, partition, marker).await?;
         let Marker { producer_id, is_commit, .. } = marker;
         let ended = EndedTransaction { marker_offset: offset, producer_id, is_commit };
-        here.groups.complete_transaction(partition, &ended)
+        owned.groups.complete_transaction(partition, &ended)
     });
     written.await.unwrap_or(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER))
 }

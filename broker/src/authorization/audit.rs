@@ -21,7 +21,7 @@ pub(crate) struct Denials(Mutex<Window>);
 struct Window {
     second: u64,
     logged: u32,
-    left_out: u64,
+    suppressed: u64,
 }
 
 impl Denials {
@@ -32,11 +32,11 @@ impl Denials {
             (window.second, window.logged) = (now_ms / 1_000, 0);
         }
         if window.logged == DENIALS_PER_SECOND {
-            window.left_out += 1;
+            window.suppressed += 1;
             return None;
         }
         window.logged += 1;
-        Some(std::mem::take(&mut window.left_out))
+        Some(std::mem::take(&mut window.suppressed))
     }
 }
 
@@ -44,12 +44,12 @@ pub(crate) fn denied(
     identity: &Identity,
     api: ApiKey,
     operation: Operation,
-    (of, name): (ResourceType, &str),
-    left_out: u64,
+    (resource_type, name): (ResourceType, &str),
+    suppressed: u64,
 ) {
     tracing::info!(
         target: "audit", principal = %escaped(&identity.principal), address = %identity.peer.ip(), api = api.name(),
-        ?operation, resource = %escaped(format_args!("{of:?}:{name}")), left_out = Some(left_out).filter(|count| *count > 0),
+        ?operation, resource = %escaped(format_args!("{resource_type:?}:{name}")), suppressed = Some(suppressed).filter(|count| *count > 0),
         "denied"
     );
 }

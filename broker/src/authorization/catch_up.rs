@@ -13,9 +13,9 @@ use crate::cluster::{Cluster, Lifecycle, to_controller};
 use crate::session::{CloseReason, Identity};
 
 /// Maximum time a request waits for the ACLs.
-const LONGEST_WAIT: Duration = Duration::from_secs(30);
+const MAX_WAIT: Duration = Duration::from_secs(30);
 /// Timeout of one attempt to catch up with the active controller.
-const ATTEMPT: Duration = Duration::from_secs(5);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 const BACKOFF: Duration = Duration::from_millis(100);
 
 /// Set once, when the image has all that was committed before this node started.
@@ -44,18 +44,18 @@ impl Authorization {
     }
 
     /// Waits until caught up. Returns `false` on timeout.
-    pub(crate) async fn wait_to_catch_up(&self) -> bool {
+    pub(crate) async fn wait_until_caught_up(&self) -> bool {
         let was_set = self.caught_up.was_set.notified();
-        self.caught_up.is_set() || tokio::time::timeout(LONGEST_WAIT, was_set).await.is_ok()
+        self.caught_up.is_set() || tokio::time::timeout(MAX_WAIT, was_set).await.is_ok()
     }
 
-    /// Waits until [`Self::can_decide`]. On timeout the client is disconnected rather than denied,
+    /// Waits until [`Self::can_authorize`]. On timeout the client is disconnected rather than denied,
     /// so it retries.
-    pub(crate) async fn wait_to_decide(&self, identity: &Identity) -> Result<(), CloseReason> {
-        if self.can_decide(identity) {
+    pub(crate) async fn wait_for_acls(&self, identity: &Identity) -> Result<(), CloseReason> {
+        if self.can_authorize(identity) {
             return Ok(());
         }
-        if self.wait_to_catch_up().await {
+        if self.wait_until_caught_up().await {
             return Ok(());
         }
         let principal = identity.principal.as_str();
@@ -63,7 +63,7 @@ impl Authorization {
             ?principal,
             "this node does not know the ACLs yet: if the principal is that of a node, add it to super.users"
         );
-        Err(CloseReason::AclsNotKnown)
+        Err(CloseReason::AclsNotLoaded)
     }
 }
 
@@ -74,7 +74,7 @@ pub(crate) async fn catch_up(
     lifecycle: &Lifecycle,
     has_sasl: bool,
 ) {
-    let is_needed = authorization.is_on() || has_sasl;
+    let is_needed = authorization.is_enabled() || has_sasl;
     if !is_needed || !lifecycle.is_serving() {
         return;
     }
@@ -90,9 +90,11 @@ async fn reach_active_controller(cluster: &Cluster) -> Option<()> {
     let topic =
         TopicData { topic_name: METADATA_TOPIC.into(), partitions: vec![PartitionData::default()] };
     let request = DescribeQuorumRequest { topics: vec![topic] };
-    let answer = to_controller::call(cluster, &request, ATTEMPT).await.ok()?;
-    let quorum = answer.topics.first()?.partitions.first()?;
+    let response = to_controller::call(cluster, &request, ATTEMPT_TIMEOUT).await.ok()?;
+    let quorum = response.topics.first()?.partitions.first()?;
     let leader = quorum.current_voters.iter().find(|voter| voter.replica_id == quorum.leader_id)?;
     let end = u64::try_from(leader.log_end_offset).ok()?;
-    tokio::time::timeout(ATTEMPT, cluster.image.wait_for(|image| image.offset() >= end)).await.ok()
+    tokio::time::timeout(ATTEMPT_TIMEOUT, cluster.image.wait_for(|image| image.offset() >= end))
+        .await
+        .ok()
 }

@@ -15,7 +15,7 @@ use security::acl::{Authorizer, Operation, ResourceType};
 
 use crate::config::{Configs, super_users};
 use crate::image_cell::ImageCell;
-use crate::session::{Identity, Proof};
+use crate::session::{AuthMethod, Identity};
 
 pub(crate) use audit::Denials;
 pub(crate) use catch_up::catch_up;
@@ -31,27 +31,27 @@ pub(crate) struct Authorization {
 
 impl Authorization {
     /// Builds the authorizer from validated configs. An unknown class has already failed startup.
-    pub(crate) fn of(configs: &Configs, image: Arc<ImageCell>) -> Self {
-        let is_on = !configs.static_text("authorizer.class.name").trim().is_empty();
-        let authorizer = is_on.then(|| {
+    pub(crate) fn from_configs(configs: &Configs, image: Arc<ImageCell>) -> Self {
+        let is_enabled = !configs.static_text("authorizer.class.name").trim().is_empty();
+        let authorizer = is_enabled.then(|| {
             let users = configs.static_text("super.users");
-            let is_open = configs.static_bool("allow.everyone.if.no.acl.found");
-            Authorizer::new(super_users(&users).flatten(), is_open)
+            let allow_if_no_acl = configs.static_bool("allow.everyone.if.no.acl.found");
+            Authorizer::new(super_users(&users).flatten(), allow_if_no_acl)
         });
         Self { authorizer, caught_up: Default::default(), denials: Default::default(), image }
     }
 
-    pub(crate) fn is_on(&self) -> bool {
+    pub(crate) fn is_enabled(&self) -> bool {
         self.authorizer.is_some()
     }
 
     /// The authorizer that a request has to pass.
     pub(crate) fn authorizer_for(&self, identity: &Identity) -> Option<&Authorizer> {
-        self.authorizer.as_ref().filter(|_| identity.proof != Proof::ThisNode)
+        self.authorizer.as_ref().filter(|_| identity.auth_method != AuthMethod::Internal)
     }
 
     /// False while this node may not know all ACLs, unless they do not concern this client.
-    pub(crate) fn can_decide(&self, identity: &Identity) -> bool {
+    pub(crate) fn can_authorize(&self, identity: &Identity) -> bool {
         self.authorizer_for(identity).is_none_or(|authorizer| {
             self.caught_up.is_set() || authorizer.is_super_user(&identity.principal)
         })
@@ -63,14 +63,21 @@ impl Authorization {
         &self,
         identity: &Identity,
         operation: Operation,
-        of: ResourceType,
+        resource_type: ResourceType,
         name: &str,
     ) -> bool {
         self.authorizer_for(identity).is_none_or(|authorizer| {
             let (image, address) = (self.image.load(), identity.peer.ip());
             let acls = image.acls().index();
-            self.can_decide(identity)
-                && authorizer.allows(acls, &identity.principal, address, operation, of, name)
+            self.can_authorize(identity)
+                && authorizer.allows(
+                    acls,
+                    &identity.principal,
+                    address,
+                    operation,
+                    resource_type,
+                    name,
+                )
         })
     }
 }

@@ -24,11 +24,11 @@ const KEY: &str = "controller.quorum.bootstrap.servers";
 const VERSION: i16 = 2;
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// Timeout of the probe before bootstrapping, when usually no server exists yet.
-const FIRST_LOOK_TIMEOUT: Duration = Duration::from_secs(1);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Delay between rounds. A new cluster may have no controllers yet.
-const PAUSE: Duration = Duration::from_millis(500);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 /// Failed rounds per warning, about half a minute.
-const ROUNDS_A_WARNING: u64 = 60;
+const ROUNDS_PER_WARNING: u64 = 60;
 
 /// The configured servers: host and port.
 ///
@@ -47,21 +47,21 @@ pub(crate) fn servers(configs: &Configs) -> Result<Vec<(String, u16)>, RolesErro
 
 /// Returns whether the servers list only this node's controller listener, as in a single-node Kafka
 /// config.
-pub(crate) fn are_only_this_node(servers: &[(String, u16)], listeners: &Listeners) -> bool {
-    let own = listeners.of_quorum();
+pub(crate) fn lists_only_this_node(servers: &[(String, u16)], listeners: &Listeners) -> bool {
+    let local = listeners.quorum_listener();
     let is_local =
         |host: &str| host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
-    let is_own = |(host, port): &(String, u16)| {
-        let is_everywhere = own.addr.ip().is_unspecified() && own.addr.port() == *port;
-        (own.advertised.0 == *host && own.advertised.1 == *port)
-            || (is_everywhere && is_local(host))
+    let is_this_node = |(host, port): &(String, u16)| {
+        let binds_all_interfaces = local.addr.ip().is_unspecified() && local.addr.port() == *port;
+        (local.advertised.0 == *host && local.advertised.1 == *port)
+            || (binds_all_interfaces && is_local(host))
     };
-    own.is_controller && servers.iter().all(is_own)
+    local.is_controller && servers.iter().all(is_this_node)
 }
 
 /// Finds the quorum for a node that knows no leader: one that joins with an empty disk, or whose
 /// last known voters have all gone.
-pub(crate) struct Search {
+pub(crate) struct Discovery {
     pub(crate) servers: Vec<(String, u16)>,
     pub(crate) settings: PeerSettings,
     /// Receives the discovered contacts.
@@ -70,34 +70,34 @@ pub(crate) struct Search {
     pub(crate) peers: Arc<Peers>,
 }
 
-impl Search {
+impl Discovery {
     /// Asks the servers, one after the other, whenever no leader is known.
     pub(crate) async fn run(self, shutdown: CancellationToken) {
-        shutdown.run_until_cancelled(self.search()).await;
+        shutdown.run_until_cancelled(self.discover()).await;
     }
 
-    async fn search(self) {
-        let asked = numbered(&self.servers, self.settings.clone());
+    async fn discover(self) {
+        let servers_pool = as_peers(&self.servers, self.settings.clone());
         let mut leader = self.quorum.leader_changes();
         let mut rounds = 0_u64;
         while leader.wait_for(|leader| leader.node_id.is_none()).await.is_ok() {
             for (id, (host, port)) in (0..).zip(&self.servers) {
-                match voters(&asked, id).await {
-                    Ok(voters) => self.introduce(voters),
-                    Err(why) if rounds.is_multiple_of(ROUNDS_A_WARNING) => {
+                match voters(&servers_pool, id).await {
+                    Ok(voters) => self.add_voters(voters),
+                    Err(reason) if rounds.is_multiple_of(ROUNDS_PER_WARNING) => {
                         tracing::warn!(
-                            "the metadata leader is unknown, and {host}:{port} did not report one: {why}"
+                            "the metadata leader is unknown, and {host}:{port} did not report one: {reason}"
                         );
                     }
                     Err(_) => {}
                 }
             }
             rounds += 1;
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 
-    fn introduce(&self, voters: Vec<(i32, String, u16)>) {
+    fn add_voters(&self, voters: Vec<(i32, String, u16)>) {
         for (id, host, port) in &voters {
             self.peers.suggest(*id, host, *port);
         }
@@ -108,10 +108,10 @@ impl Search {
 /// Returns whether any server knows a leader. Checked before bootstrapping: if a cluster exists,
 /// this node lost its disk and must join.
 pub(crate) async fn has_leader(servers: &[(String, u16)], settings: PeerSettings) -> bool {
-    let asked = numbered(servers, settings);
+    let servers_pool = as_peers(servers, settings);
     for (id, (host, port)) in (0..).zip(servers) {
-        let answer = describe(&asked, id, FIRST_LOOK_TIMEOUT).await;
-        let quorum = answer.as_ref().ok().and_then(partition);
+        let response = describe(&servers_pool, id, PROBE_TIMEOUT).await;
+        let quorum = response.as_ref().ok().and_then(partition);
         if let Some(leader) = quorum.map(|quorum| quorum.leader_id).filter(|id| *id >= 0) {
             tracing::warn!(
                 "{host}:{port} reports node {leader} as the metadata leader: joining that \
@@ -124,7 +124,7 @@ pub(crate) async fn has_leader(servers: &[(String, u16)], settings: PeerSettings
 }
 
 /// Wraps the servers as peers with placeholder node ids.
-fn numbered(servers: &[(String, u16)], settings: PeerSettings) -> Peers {
+fn as_peers(servers: &[(String, u16)], settings: PeerSettings) -> Peers {
     let peers = Peers::new(settings);
     peers.set_addresses((0..).zip(servers).map(|(id, (host, port))| (id, host.clone(), *port)));
     peers
@@ -141,23 +141,23 @@ async fn describe(
     peers.call(server, Channel::Control, VERSION, &request, timeout).await
 }
 
-fn partition(answer: &DescribeQuorumResponse) -> Option<&Quorum> {
-    answer.topics.first().and_then(|topic| topic.partitions.first())
+fn partition(response: &DescribeQuorumResponse) -> Option<&Quorum> {
+    response.topics.first().and_then(|topic| topic.partitions.first())
 }
 
 /// Fetches the voters and their addresses.
 async fn voters(peers: &Peers, server: i32) -> Result<Vec<(i32, String, u16)>, String> {
-    let answer = describe(peers, server, TIMEOUT).await.map_err(|error| error.to_string())?;
-    let voters = partition(&answer).map_or(&[][..], |partition| &partition.current_voters);
+    let response = describe(peers, server, TIMEOUT).await.map_err(|error| error.to_string())?;
+    let voters = partition(&response).map_or(&[][..], |partition| &partition.current_voters);
     let is_voter = |id: i32| voters.iter().any(|voter| voter.replica_id == id);
-    let nodes = answer.nodes.iter().filter(|node| is_voter(node.node_id));
-    let located = nodes.filter_map(|node| {
+    let nodes = response.nodes.iter().filter(|node| is_voter(node.node_id));
+    let addresses = nodes.filter_map(|node| {
         let listener = node.listeners.first()?;
         Some((node.node_id, listener.host.to_string(), listener.port))
     });
-    let located: Vec<_> = located.collect();
-    if located.is_empty() {
+    let addresses: Vec<_> = addresses.collect();
+    if addresses.is_empty() {
         return Err("it names no voters".to_owned());
     }
-    Ok(located)
+    Ok(addresses)
 }

@@ -29,20 +29,20 @@ impl ControllerHandle {
         C: Command + Send + 'static,
         C::Answer: Send + 'static,
     {
-        let (answer, offset) = self.quorum.propose(command).await?;
+        let (result, offset) = self.quorum.propose(command).await?;
         self.image.wait_for(|image| image.offset() >= offset).await;
-        Ok(answer)
+        Ok(result)
     }
 
     /// Executes a command and waits only for the commit. For requests from other nodes.
     ///
     /// # Errors
     /// [`SubmitError`].
-    pub(crate) async fn submit_for_others<C>(&self, command: C) -> Result<C::Answer, SubmitError>
+    pub(crate) async fn submit_without_apply<C>(&self, command: C) -> Result<C::Answer, SubmitError>
     where
         C: Command + Send + 'static,
         C::Answer: Send + 'static,
     {
-        self.quorum.propose(command).await.map(|(answer, _)| answer)
+        self.quorum.propose(command).await.map(|(result, _)| result)
     }
 }

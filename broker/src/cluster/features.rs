@@ -16,9 +16,9 @@ const UPGRADE: i8 = 1;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns the upgradable features and their maximum levels.
-fn raisable(image: &MetadataImage) -> Vec<(&'static str, i16)> {
-    let lower = SUPPORTED.iter().filter(|of| image.feature_level(of.name) < of.max);
-    lower.map(|of| (of.name, of.max)).collect()
+fn upgradable(image: &MetadataImage) -> Vec<(&'static str, i16)> {
+    let lower = SUPPORTED.iter().filter(|feature| image.feature_level(feature.name) < feature.max);
+    lower.map(|feature| (feature.name, feature.max)).collect()
 }
 
 /// Raises all features, and returns those that were raised.
@@ -26,7 +26,7 @@ fn raisable(image: &MetadataImage) -> Vec<(&'static str, i16)> {
 /// # Errors
 /// If a node does not support a level, or there is no active controller.
 pub(crate) async fn raise(cluster: &Cluster) -> Result<Vec<(&'static str, i16)>, String> {
-    let raised = raisable(&cluster.image());
+    let raised = upgradable(&cluster.image());
     if raised.is_empty() {
         return Ok(raised);
     }
@@ -41,10 +41,12 @@ pub(crate) async fn raise(cluster: &Cluster) -> Result<Vec<(&'static str, i16)>,
         feature_updates: raised.iter().map(update).collect(),
         ..Default::default()
     };
-    let answer = to_controller::call(cluster, &request, TIMEOUT).await;
-    let answer = answer.map_err(|error| error.to_string())?;
-    match ErrorCode(answer.error_code) {
+    let response = to_controller::call(cluster, &request, TIMEOUT).await;
+    let response = response.map_err(|error| error.to_string())?;
+    match ErrorCode(response.error_code) {
         ErrorCode::NONE => Ok(raised),
-        code => Err(answer.error_message.map_or(code.message().to_owned(), |why| why.to_string())),
+        code => Err(response
+            .error_message
+            .map_or(code.message().to_owned(), |reason| reason.to_string())),
     }
 }

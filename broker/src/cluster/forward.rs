@@ -26,18 +26,18 @@ pub(crate) async fn forward(
     let deadline = Instant::now() + TIMEOUT;
     loop {
         let leader = cluster.quorum.leader().node_id;
-        let late = Instant::now() >= deadline;
-        if late || leader == Some(cluster.node_id) {
-            return cluster.answer_frame_here(&ctx.identity, frame).await;
+        let expired = Instant::now() >= deadline;
+        if expired || leader == Some(cluster.node_id) {
+            return cluster.handle_frame_locally(&ctx.identity, frame).await;
         }
         if let Some(node) = leader {
-            match ask(cluster, ctx, node, frame.clone(), deadline).await {
-                Asked::Answered(segments) => return Ok(segments),
+            match send(cluster, ctx, node, frame.clone(), deadline).await {
+                Attempt::Completed(segments) => return Ok(segments),
                 // Retrying cannot help. Handle it locally to produce the specific error.
-                Asked::Refused => {
-                    return cluster.answer_frame_here(&ctx.identity, frame).await;
+                Attempt::Rejected => {
+                    return cluster.handle_frame_locally(&ctx.identity, frame).await;
                 }
-                Asked::Elsewhere => {}
+                Attempt::Retry => {}
             }
         }
         tokio::time::sleep(BACKOFF).await;
@@ -45,41 +45,44 @@ pub(crate) async fn forward(
 }
 
 /// The outcome of one attempt.
-enum Asked {
-    Answered(Vec<Segment>),
+enum Attempt {
+    Completed(Vec<Segment>),
     /// The controller cannot decode the request or encode the response.
-    Refused,
+    Rejected,
     /// Another node may be the active controller by now.
-    Elsewhere,
+    Retry,
 }
 
-async fn ask(
+async fn send(
     cluster: &Cluster,
     ctx: &RequestContext,
     node: i32,
     request_data: Bytes,
     deadline: Instant,
-) -> Asked {
-    let Ok(envelope) = envelope::wrap(&ctx.identity, request_data) else { return Asked::Refused };
-    let left = deadline.saturating_duration_since(Instant::now());
-    let answer = cluster.controllers.call(node, Channel::Forwarded, VERSION, &envelope, left).await;
-    match answer {
+) -> Attempt {
+    let Ok(envelope) = envelope::wrap(&ctx.identity, request_data) else {
+        return Attempt::Rejected;
+    };
+    let remaining = deadline.saturating_duration_since(Instant::now());
+    let response =
+        cluster.controllers.call(node, Channel::Forwarded, VERSION, &envelope, remaining).await;
+    match response {
         Ok(EnvelopeResponse { error_code: 0, response_data: Some(data) }) => match framed(data) {
-            Some(segment) => Asked::Answered(vec![segment]),
-            None => Asked::Refused,
+            Some(segment) => Attempt::Completed(vec![segment]),
+            None => Attempt::Rejected,
         },
-        Ok(refused) if refused.error_code == ErrorCode::INVALID_REQUEST.0 => Asked::Refused,
-        Ok(refused) if refused.error_code == ErrorCode::CLUSTER_AUTHORIZATION_FAILED.0 => {
+        Ok(failed) if failed.error_code == ErrorCode::INVALID_REQUEST.0 => Attempt::Rejected,
+        Ok(failed) if failed.error_code == ErrorCode::CLUSTER_AUTHORIZATION_FAILED.0 => {
             tracing::warn!(
                 node,
                 "the active controller rejects requests from this node: add this node's principal to super.users"
             );
-            Asked::Refused
+            Attempt::Rejected
         }
-        Ok(_) => Asked::Elsewhere,
+        Ok(_) => Attempt::Retry,
         Err(error) => {
             tracing::debug!(node, %error, "a forwarded request was not answered");
-            Asked::Elsewhere
+            Attempt::Retry
         }
     }
 }

@@ -25,18 +25,18 @@ impl IsrChanges for IsrToController {
         Box::pin(async move {
             let (node_id, epoch) = (self.0.node_id, self.0.broker_epoch.load());
             let request = alter_partition::request(node_id, epoch, &proposals);
-            let answer = match to_controller::call(&self.0, &request, TIMEOUT).await {
-                Ok(answer) => Some(answer),
+            let response = match to_controller::call(&self.0, &request, TIMEOUT).await {
+                Ok(response) => Some(response),
                 Err(error) => {
                     tracing::warn!("in-sync replicas cannot be changed yet: {error}");
                     None
                 }
             };
-            if let Some(refused) = answer.as_ref().filter(|answer| answer.error_code != 0) {
-                let why = ErrorCode(refused.error_code).message();
-                tracing::warn!("the controller rejected this broker's ISR changes: {why}");
+            if let Some(failed) = response.as_ref().filter(|response| response.error_code != 0) {
+                let reason = ErrorCode(failed.error_code).message();
+                tracing::warn!("the controller rejected this broker's ISR changes: {reason}");
             }
-            alter_partition::outcomes(&proposals, answer.as_ref())
+            alter_partition::outcomes(&proposals, response.as_ref())
         })
     }
 }

@@ -23,7 +23,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::metadata::NewestImage;
+use super::metadata::LatestImage;
 use super::{Cluster, to_controller};
 use crate::entropy::SystemEntropy;
 use crate::image_cell::ImageCell;
@@ -35,11 +35,11 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Delay before retrying a rejected registration. A duplicate's session may expire.
 const REGISTER_BACKOFF: Duration = Duration::from_millis(500);
 /// Heartbeat interval while waiting for a state change.
-const EAGER_INTERVAL: Duration = Duration::from_millis(20);
+const FAST_HEARTBEAT_INTERVAL: Duration = Duration::from_millis(20);
 /// Shutdown timeout if no controller responds. Leadership cannot move without a quorum.
-const UNANSWERED_STOP: Duration = Duration::from_secs(5);
+const UNREACHABLE_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 /// Shutdown timeout for moving leaderships.
-const STOP_TIMEOUT: Duration = Duration::from_secs(60);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
 pub(crate) struct Registration {
@@ -53,7 +53,7 @@ pub(crate) struct Registration {
 #[derive(Debug)]
 pub(crate) struct Lifecycle {
     registration: Registration,
-    newest: Arc<NewestImage>,
+    latest_image: Arc<LatestImage>,
     pub(super) heartbeat_interval: Duration,
     pub(super) cluster: Arc<Cluster>,
     listeners: Arc<Listeners>,
@@ -76,7 +76,7 @@ const NOTHING_APPLIED: i64 = -1;
 impl Lifecycle {
     pub(crate) fn new(
         registration: Registration,
-        newest: Arc<NewestImage>,
+        latest_image: Arc<LatestImage>,
         cluster: Arc<Cluster>,
         listeners: Arc<Listeners>,
         partitions: Arc<Partitions>,
@@ -85,7 +85,7 @@ impl Lifecycle {
         let (state, serving) = (watch::Sender::new(State::Starting), AtomicBool::new(false));
         Self {
             registration,
-            newest,
+            latest_image,
             heartbeat_interval,
             cluster,
             listeners,
@@ -96,7 +96,7 @@ impl Lifecycle {
     }
 
     /// Starts serving immediately on a dedicated controller, which never registers.
-    pub(crate) fn begin_as_controller(&self) {
+    pub(crate) fn start_as_controller(&self) {
         self.serving.store(true, Ordering::Release);
         self.state.send_replace(State::MayStop);
     }
@@ -115,20 +115,20 @@ impl Lifecycle {
 
     /// Runs until `stop`, then performs a controlled shutdown. `shutdown` skips that.
     pub(crate) async fn run(self: Arc<Self>, stop: CancellationToken, shutdown: CancellationToken) {
-        let life = self.live(&stop);
-        if shutdown.run_until_cancelled(life).await.is_some() {
+        let running = self.run_until_stopped(&stop);
+        if shutdown.run_until_cancelled(running).await.is_some() {
             self.state.send_replace(State::MayStop);
         }
     }
 
-    async fn live(&self, stop: &CancellationToken) {
-        let lived = async {
+    async fn run_until_stopped(&self, stop: &CancellationToken) {
+        let registered = async {
             loop {
                 let incarnation_id = SystemEntropy.uuid();
                 self.register(incarnation_id).await;
                 self.catch_up().await;
                 tokio::select! {
-                    () = self.beat() => {}
+                    () = self.heartbeat_loop() => {}
                     () = self.add_endpoints(incarnation_id) => {}
                 }
                 tracing::warn!(
@@ -137,14 +137,14 @@ impl Lifecycle {
             }
         };
         tokio::select! {
-            () = lived => {}
+            () = registered => {}
             () = stop.cancelled() => {}
         }
-        self.leave().await;
+        self.controlled_shutdown().await;
     }
 
     /// Waits until the controlled shutdown completes or fails.
-    pub(crate) async fn left(&self) {
+    pub(crate) async fn wait_for_controlled_shutdown(&self) {
         let mut state = self.state.subscribe();
         state.wait_for(|state| *state == State::MayStop).await.ok();
     }
@@ -154,23 +154,25 @@ impl Lifecycle {
         loop {
             let request = self.request(incarnation_id);
             match to_controller::call(&self.cluster, &request, REQUEST_TIMEOUT).await {
-                Ok(answer) if answer.error_code == ErrorCode::NONE.0 => {
-                    let epoch = answer.broker_epoch;
+                Ok(response) if response.error_code == ErrorCode::NONE.0 => {
+                    let epoch = response.broker_epoch;
                     self.cluster.broker_epoch.set(epoch);
-                    self.newest.registered(epoch);
+                    self.latest_image.registered(epoch);
                     let rack = self.registration.rack.as_deref();
                     tracing::info!(broker_epoch = epoch, rack, "registered with the controller");
                     return;
                 }
-                Ok(answer) if answer.error_code == ErrorCode::DUPLICATE_BROKER_REGISTRATION.0 => {
+                Ok(response)
+                    if response.error_code == ErrorCode::DUPLICATE_BROKER_REGISTRATION.0 =>
+                {
                     tracing::warn!(
                         "this node id is already registered; retrying until that session expires. \
                          If another broker uses the id, change --node-id"
                     );
                 }
-                Ok(answer) => {
-                    let why = ErrorCode(answer.error_code).message();
-                    tracing::warn!("the controller rejected this broker's registration: {why}");
+                Ok(response) => {
+                    let reason = ErrorCode(response.error_code).message();
+                    tracing::warn!("the controller rejected this broker's registration: {reason}");
                 }
                 Err(error) => tracing::warn!("this broker is not registered yet: {error}"),
             }
@@ -183,9 +185,9 @@ impl Lifecycle {
     async fn add_endpoints(&self, incarnation_id: Uuid) {
         while self.listeners.iter().count() > 1 {
             let image = self.cluster.image();
-            let own = image.broker(self.cluster.node_id);
-            match own.filter(|own| own.incarnation_id == incarnation_id) {
-                Some(own) if !image.endpoints().of(own).is_empty() => break,
+            let registered = image.broker(self.cluster.node_id);
+            match registered.filter(|registered| registered.incarnation_id == incarnation_id) {
+                Some(registered) if !image.endpoints().of(registered).is_empty() => break,
                 Some(_) => {
                     let request = self.request(incarnation_id);
                     // The image shows whether it has worked.
@@ -200,7 +202,7 @@ impl Lifecycle {
     }
 
     fn request(&self, incarnation_id: Uuid) -> BrokerRegistrationRequest {
-        let known = self.cluster.broker_epoch.load();
+        let current_epoch = self.cluster.broker_epoch.load();
         let features = quorum::features::SUPPORTED.iter().map(|feature| Feature {
             name: Str::from(feature.name),
             min_supported_version: feature.min,
@@ -222,8 +224,8 @@ impl Lifecycle {
             rack: self.registration.rack.clone(),
             log_dirs: vec![self.registration.directory_id],
             // No data is lost within one incarnation.
-            previous_broker_epoch: if known >= 0 {
-                known
+            previous_broker_epoch: if current_epoch >= 0 {
+                current_epoch
             } else {
                 self.registration.previous_broker_epoch
             },
@@ -232,25 +234,25 @@ impl Lifecycle {
     }
 
     /// Sends heartbeats until the registration becomes invalid.
-    async fn beat(&self) {
+    async fn heartbeat_loop(&self) {
         let mut writes = self.partitions.directories().changes();
         loop {
             writes.mark_unchanged();
             let sent = Instant::now();
             let mut interval = self.heartbeat_interval;
             match self.heartbeat(false).await {
-                Ok(answer) if answer.error_code == ErrorCode::NONE.0 => {
-                    if answer.is_fenced {
-                        interval = EAGER_INTERVAL;
+                Ok(response) if response.error_code == ErrorCode::NONE.0 => {
+                    if response.is_fenced {
+                        interval = FAST_HEARTBEAT_INTERVAL;
                     } else if !self.serving.load(Ordering::Acquire) {
-                        self.begin_to_serve().await;
+                        self.start_serving().await;
                     }
                 }
-                Ok(answer) if is_unknown(answer.error_code) => return,
-                Ok(answer) => {
+                Ok(response) if is_registration_invalid(response.error_code) => return,
+                Ok(response) => {
                     tracing::warn!(
                         "heartbeat rejected: {}",
-                        ErrorCode(answer.error_code).message()
+                        ErrorCode(response.error_code).message()
                     );
                 }
                 Err(error) => tracing::warn!("heartbeat failed: {error}"),
@@ -266,11 +268,11 @@ impl Lifecycle {
 
     /// Starts serving once the local image shows the broker unfenced, so clients see its new
     /// leaderships.
-    async fn begin_to_serve(&self) {
+    async fn start_serving(&self) {
         let id = self.cluster.node_id;
         let unfenced =
             |image: &MetadataImage| image.broker(id).is_some_and(|broker| !broker.fenced);
-        if timeout(REQUEST_TIMEOUT, self.cluster.image.wait_for_opened(unfenced)).await.is_err() {
+        if timeout(REQUEST_TIMEOUT, self.cluster.image.wait_for_applied(unfenced)).await.is_err() {
             return;
         }
         self.serving.store(true, Ordering::Release);
@@ -307,25 +309,27 @@ impl Lifecycle {
     }
 
     /// Asks the controller to move this broker's leaderships.
-    async fn leave(&self) {
+    async fn controlled_shutdown(&self) {
         if self.cluster.broker_epoch.load() < 0 {
             return;
         }
-        let begun = Instant::now();
-        let mut answered = begun;
-        while begun.elapsed() < STOP_TIMEOUT && answered.elapsed() < UNANSWERED_STOP {
+        let started = Instant::now();
+        let mut last_response = started;
+        while started.elapsed() < SHUTDOWN_TIMEOUT
+            && last_response.elapsed() < UNREACHABLE_SHUTDOWN_TIMEOUT
+        {
             match self.heartbeat(true).await {
-                Ok(answer) if answer.error_code != ErrorCode::NONE.0 => {
+                Ok(response) if response.error_code != ErrorCode::NONE.0 => {
                     // The broker was replaced or unregistered, so it has no leaderships left.
-                    if is_unknown(answer.error_code) {
+                    if is_registration_invalid(response.error_code) {
                         return;
                     }
                 }
-                Ok(answer) if answer.should_shut_down => return,
-                Ok(_) => answered = Instant::now(),
+                Ok(response) if response.should_shut_down => return,
+                Ok(_) => last_response = Instant::now(),
                 Err(error) => tracing::debug!("leaderships cannot be moved yet: {error}"),
             }
-            tokio::time::sleep(EAGER_INTERVAL).await;
+            tokio::time::sleep(FAST_HEARTBEAT_INTERVAL).await;
         }
         tracing::warn!("controlled shutdown did not complete; stopping without moving leadership");
     }
@@ -336,13 +340,13 @@ impl Lifecycle {
         let (id, epoch) = (self.cluster.node_id, self.cluster.broker_epoch.load());
         tokio::select! {
             () = wait_for_registration(&self.cluster.image, id, epoch) => {}
-            () = self.beat_fenced() => {}
+            () = self.heartbeat_while_fenced() => {}
         }
     }
 
     /// Sends heartbeats that keep the broker fenced. Unlike Kafka, avoids `WantFence`, since a
     /// delayed one would fence an active broker and move all its leaderships.
-    async fn beat_fenced(&self) {
+    async fn heartbeat_while_fenced(&self) {
         loop {
             tokio::time::sleep(self.heartbeat_interval).await;
             // The first regular heartbeat detects a lost registration.
@@ -353,7 +357,7 @@ impl Lifecycle {
     }
 }
 
-fn is_unknown(error_code: i16) -> bool {
+fn is_registration_invalid(error_code: i16) -> bool {
     let code = ErrorCode(error_code);
     code == ErrorCode::STALE_BROKER_EPOCH || code == ErrorCode::BROKER_ID_NOT_REGISTERED
 }
@@ -365,11 +369,12 @@ async fn wait_for_registration(images: &ImageCell, broker_id: i32, epoch: i64) {
         |image: &MetadataImage| image.broker(broker_id).is_some_and(|broker| broker.epoch >= epoch);
     // The epoch is at most the offset after the registration record.
     let unregistered = |image: &MetadataImage| {
-        let is_behind = i64::try_from(image.offset()).is_ok_and(|offset| offset >= epoch);
-        is_behind && image.broker(broker_id).is_none()
+        let is_past_registration =
+            i64::try_from(image.offset()).is_ok_and(|offset| offset >= epoch);
+        is_past_registration && image.broker(broker_id).is_none()
     };
     tokio::select! {
-        () = images.wait_for_opened(registered) => {}
+        () = images.wait_for_applied(registered) => {}
         () = images.wait_for(unregistered) => {}
     }
 }
@@ -399,17 +404,18 @@ mod tests {
     #[test]
     fn does_not_wait_for_removed_registration() {
         let images = ImageCell::default();
-        let is_over = || wait_for_registration(&images, 1, 2).now_or_never().is_some();
+        let is_done = || wait_for_registration(&images, 1, 2).now_or_never().is_some();
         let before = MetadataImage::default().with(&[registration(0, 1)]).unwrap();
         images.publish(Arc::new(before.clone()), false);
-        assert!(!is_over(), "it is still to come");
+        assert!(!is_done(), "it is still to come");
         let registered = before.with(&[registration(1, 2)]).unwrap();
         images.publish(Arc::new(registered.clone()), false);
-        assert!(!is_over(), "the partitions are not open yet");
+        assert!(!is_done(), "the partitions are not open yet");
         images.publish(Arc::new(registered.clone()), true);
-        assert!(is_over());
-        let gone = registered.with(&[MetadataRecord::UnregisterBroker { broker_id: 1 }]).unwrap();
-        images.publish(Arc::new(gone), false);
-        assert!(is_over());
+        assert!(is_done());
+        let unregistered =
+            registered.with(&[MetadataRecord::UnregisterBroker { broker_id: 1 }]).unwrap();
+        images.publish(Arc::new(unregistered), false);
+        assert!(is_done());
     }
 }

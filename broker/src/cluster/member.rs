@@ -21,7 +21,7 @@ use crate::session::{CloseReason, Identity};
 /// dispatcher.
 pub(crate) trait Loopback: Send + Sync {
     /// Handles one request frame without forwarding it.
-    fn answer(
+    fn handle_frame(
         self: Arc<Self>,
         identity: &Arc<Identity>,
         frame: Bytes,
@@ -68,25 +68,26 @@ impl Cluster {
     }
 
     /// Handles this broker's request to itself.
-    pub(crate) async fn answer_here<R: Request>(
+    pub(crate) async fn call_local<R: Request>(
         &self,
         version: i16,
         request: &R,
     ) -> Result<R::Response, CloseReason> {
         let framed = frame::encode_request(0, None, version, request)?;
         let peer = SocketAddr::from((self.listen_ip, 0));
-        let identity = Arc::new(Identity::this_node(peer));
-        let answer = self.answer_frame_here(&identity, framed.slice(frame::LENGTH_BYTES..)).await?;
-        let framed = frame::join(answer)?;
+        let identity = Arc::new(Identity::internal(peer));
+        let response =
+            self.handle_frame_locally(&identity, framed.slice(frame::LENGTH_BYTES..)).await?;
+        let framed = frame::join(response)?;
         let body = framed.slice(frame::LENGTH_BYTES.min(framed.len())..);
         Ok(frame::decode_response::<R>(body, version)?.1)
     }
 
-    pub(super) async fn answer_frame_here(
+    pub(super) async fn handle_frame_locally(
         &self,
         identity: &Arc<Identity>,
         frame: Bytes,
     ) -> Result<Vec<Segment>, CloseReason> {
-        self.loopback.upgrade().ok_or(CloseReason::Shutdown)?.answer(identity, frame).await
+        self.loopback.upgrade().ok_or(CloseReason::Shutdown)?.handle_frame(identity, frame).await
     }
 }

@@ -64,12 +64,12 @@ async fn exchange(
     message: &QuorumMessageRequest,
     timeout: Duration,
 ) -> Result<Response, NoAnswer> {
-    match peers.call_at(to, channel, VERSION, message, timeout).await {
-        Ok((answer, place)) if answer.error_code == ErrorCode::NONE.0 => {
-            if answer.leader_id >= 0 && !answer.leader_host.is_empty() {
-                peers.suggest(answer.leader_id, &answer.leader_host, answer.leader_port);
+    match peers.call_with_address(to, channel, VERSION, message, timeout).await {
+        Ok((response, address)) if response.error_code == ErrorCode::NONE.0 => {
+            if response.leader_id >= 0 && !response.leader_host.is_empty() {
+                peers.suggest(response.leader_id, &response.leader_host, response.leader_port);
             }
-            let response = match Response::from_bytes(&answer.message) {
+            let response = match Response::from_bytes(&response.message) {
                 Ok(response) => response,
                 Err(error) => {
                     tracing::warn!(node = to, %error, "a quorum message cannot be read");
@@ -77,23 +77,23 @@ async fn exchange(
                 }
             };
             if response.from.id != to {
-                let (host, port) = &*place;
+                let (host, port) = &*address;
                 tracing::warn!("node {} is at {host}:{port}, not node {to}", response.from.id);
-                peers.not_found_at(to, channel, &place);
+                peers.reject_address(to, channel, &address);
                 return Err(NoAnswer::Silence);
             }
-            peers.found_at(to, channel, &place);
+            peers.confirm_address(to, channel, &address);
             Ok(response)
         }
-        Ok((answer, place)) => {
-            let code = ErrorCode(answer.error_code);
+        Ok((response, address)) => {
+            let code = ErrorCode(response.error_code);
             if code == ErrorCode::INCONSISTENT_CLUSTER_ID {
-                let ((host, port), id) = (&*place, &message.cluster_id);
+                let ((host, port), id) = (&*address, &message.cluster_id);
                 tracing::warn!(
                     "the node at {host}:{port} is not in cluster {id}: check --cluster-id and the \
                      addresses in controller.quorum.*"
                 );
-                peers.not_found_at(to, channel, &place);
+                peers.reject_address(to, channel, &address);
             } else {
                 tracing::warn!(node = to, error = code.message(), "a quorum message was rejected");
             }
@@ -101,7 +101,7 @@ async fn exchange(
         }
         Err(error) => {
             tracing::debug!(node = to, %error, "a quorum message was not answered");
-            Err(if error.is_rejected() { NoAnswer::Refused } else { NoAnswer::Silence })
+            Err(if error.is_connection_refused() { NoAnswer::Refused } else { NoAnswer::Silence })
         }
     }
 }

@@ -20,7 +20,7 @@ use crate::peers::Peers;
 
 /// The latest committed image, waiting to be applied.
 #[derive(Debug, Default)]
-pub(crate) struct NewestImage {
+pub(crate) struct LatestImage {
     state: Mutex<State>,
     changed: Condvar,
 }
@@ -33,7 +33,7 @@ struct State {
     stopped: bool,
 }
 
-impl NewestImage {
+impl LatestImage {
     pub(crate) fn set(&self, image: Arc<MetadataImage>) {
         self.state.lock().image = Some(image);
         self.changed.notify_all();
@@ -59,8 +59,8 @@ impl NewestImage {
                 return None;
             }
             if let Some(image) = &state.image {
-                let news = last.image.as_ref().is_none_or(|last| !Arc::ptr_eq(last, image));
-                if news || state.broker_epoch != last.broker_epoch {
+                let is_new = last.image.as_ref().is_none_or(|last| !Arc::ptr_eq(last, image));
+                if is_new || state.broker_epoch != last.broker_epoch {
                     return Some((Arc::clone(image), state.broker_epoch));
                 }
             }
@@ -73,13 +73,13 @@ impl NewestImage {
 struct Applied {
     image: Option<Arc<MetadataImage>>,
     broker_epoch: Option<i64>,
-    opened: bool,
+    logs_opened: bool,
 }
 
 /// Applies images as they come.
 pub(crate) struct MetadataApplier {
     pub(crate) node_id: i32,
-    pub(crate) newest: Arc<NewestImage>,
+    pub(crate) latest_image: Arc<LatestImage>,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) peers: Arc<Peers>,
     pub(crate) controllers: Arc<Peers>,
@@ -91,7 +91,7 @@ pub(crate) struct MetadataApplier {
 }
 
 impl MetadataApplier {
-    /// Starts the thread; it ends after [`NewestImage::stop`].
+    /// Starts the thread; it ends after [`LatestImage::stop`].
     ///
     /// # Errors
     /// If the thread cannot be spawned.
@@ -101,7 +101,7 @@ impl MetadataApplier {
 
     fn run(mut self) {
         let mut applied = Applied::default();
-        while let Some((image, broker_epoch)) = self.newest.next(&applied) {
+        while let Some((image, broker_epoch)) = self.latest_image.next(&applied) {
             self.peers.set_addresses(self.listeners.brokers(&image));
             if let Some(name) = self.listeners.controller_name() {
                 self.controllers.set_addresses(self.listeners.addresses(&image, name));
@@ -109,30 +109,30 @@ impl MetadataApplier {
             let registered = broker_epoch.filter(|epoch| {
                 image.broker(self.node_id).is_some_and(|broker| broker.epoch >= *epoch)
             });
-            if registered.is_some() || applied.opened {
-                if let Err(error) = self.act_on(&image, registered, applied.opened) {
+            if registered.is_some() || applied.logs_opened {
+                if let Err(error) = self.apply(&image, registered, applied.logs_opened) {
                     self.failed.send_replace(Some(error.to_string()));
                     return;
                 }
-                applied.opened = true;
+                applied.logs_opened = true;
             }
-            self.cell.publish(Arc::clone(&image), applied.opened);
+            self.cell.publish(Arc::clone(&image), applied.logs_opened);
             applied.image = Some(image);
             applied.broker_epoch = broker_epoch;
         }
     }
 
-    fn act_on(
+    fn apply(
         &mut self,
         image: &Arc<MetadataImage>,
         registered: Option<i64>,
-        opened: bool,
+        logs_opened: bool,
     ) -> Result<(), DiskError> {
         if let Some(epoch) = registered {
             self.epoch_file.note(epoch, self.configs.broker_bool(image, "log.flush.before.ack"))?;
         }
-        if !opened {
-            self.partitions.put_strays_aside(image)?;
+        if !logs_opened {
+            self.partitions.rename_stray_logs(image)?;
         }
         self.partitions.apply(image);
         Ok(())

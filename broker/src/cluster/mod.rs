@@ -11,25 +11,25 @@
 //! | [`forward`] | forwards admin requests to the active controller |
 //! | [`features`] | raises the cluster's features after an upgrade |
 //! | [`lifecycle`] | registration, heartbeats and controlled shutdown |
-//! | [`duties`] | the active controller's periodic tasks |
+//! | [`periodic`] | the active controller's periodic tasks |
 //! | [`isr`] | sends ISR proposals to the controller |
-//! | [`founding`] | whether to bootstrap or join a cluster |
+//! | [`startup_mode`] | whether to bootstrap or join a cluster |
 //! | [`bootstrap`] | controller discovery |
 //! | [`watchdog`] | notices dead brokers before their sessions end |
 
 pub(crate) mod bootstrap;
 mod controller;
-pub(crate) mod duties;
 pub(crate) mod envelope;
 pub(crate) mod features;
 pub(crate) mod forward;
-pub(crate) mod founding;
 pub(crate) mod isr;
 pub(crate) mod lifecycle;
 mod member;
 pub(crate) mod messages;
 pub(crate) mod metadata;
+pub(crate) mod periodic;
 pub(crate) mod quorum_thread;
+pub(crate) mod startup_mode;
 pub(crate) mod to_controller;
 pub(crate) mod watchdog;
 

@@ -21,7 +21,7 @@ use thiserror::Error;
 use tokio::sync::{oneshot, watch};
 
 use super::messages::Messenger;
-use super::metadata::NewestImage;
+use super::metadata::LatestImage;
 use crate::clock::Clock;
 use crate::entropy::SystemEntropy;
 
@@ -62,7 +62,7 @@ pub(crate) struct QuorumHandle {
     node_id: i32,
     events: mpsc::Sender<Event>,
     leader: watch::Receiver<QuorumLeader>,
-    /// Offset of the newest image that was given to [`NewestImage`].
+    /// Offset of the newest image that was given to [`LatestImage`].
     committed: Arc<AtomicU64>,
     thread: Arc<Mutex<Option<JoinHandle<()>>>>,
 }
@@ -84,12 +84,12 @@ impl QuorumHandle {
         C: Command + Send + 'static,
         C::Answer: Send + 'static,
     {
-        let (done, answered) = oneshot::channel();
+        let (done, response) = oneshot::channel();
         // The receiver is gone if the request was cancelled.
-        let proposal = Proposal::new(command, move |answer| drop(done.send(answer)));
+        let proposal = Proposal::new(command, move |result| drop(done.send(result)));
         self.send(Event::Input(Input::Propose(proposal)))?;
-        let answer = answered.await.map_err(|_| SubmitError::Stopping)??;
-        Ok((answer, self.committed.load(Ordering::Acquire)))
+        let result = response.await.map_err(|_| SubmitError::Stopping)??;
+        Ok((result, self.committed.load(Ordering::Acquire)))
     }
 
     /// Adds or removes a voter, if this node leads.
@@ -108,9 +108,9 @@ impl QuorumHandle {
 
     /// Delivers a peer's message. Returns `None` if there will be no response.
     pub(crate) async fn message(&self, from: i32, request: Request) -> Option<Response> {
-        let (reply, answered) = oneshot::channel();
+        let (reply, response) = oneshot::channel();
         self.send(Event::Message { from, request, reply }).ok()?;
-        answered.await.ok()
+        response.await.ok()
     }
 
     /// More nodes to ask for the leader while none is known.
@@ -121,9 +121,9 @@ impl QuorumHandle {
 
     /// Returns the status for DescribeQuorum.
     pub(crate) async fn status(&self) -> Option<QuorumStatus> {
-        let (reply, answered) = oneshot::channel();
+        let (reply, response) = oneshot::channel();
         self.send(Event::Status(reply)).ok()?;
-        answered.await.ok()
+        response.await.ok()
     }
 
     /// Returns the last known leader.
@@ -170,7 +170,7 @@ pub(crate) struct QuorumThread {
     pub(crate) node: QuorumNode,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) messenger: Messenger,
-    pub(crate) newest: Arc<NewestImage>,
+    pub(crate) latest_image: Arc<LatestImage>,
     /// Receives the node's fatal error.
     pub(crate) failed: Arc<watch::Sender<Option<String>>>,
 }
@@ -184,12 +184,12 @@ impl QuorumThread {
         let (events, received) = mpsc::channel();
         let (leader, leader_changes) = watch::channel(QuorumLeader::default());
         let committed = Arc::new(AtomicU64::new(self.node.image().offset()));
-        let running = Running {
+        let running = QuorumLoop {
             parts: self,
             events: events.clone(),
             leader,
             committed: Arc::clone(&committed),
-            waiting: HashMap::new(),
+            pending: HashMap::new(),
             next_id: 0,
         };
         let thread = std::thread::Builder::new()
@@ -200,19 +200,19 @@ impl QuorumThread {
     }
 }
 
-struct Running {
+struct QuorumLoop {
     parts: QuorumThread,
     events: mpsc::Sender<Event>,
     leader: watch::Sender<QuorumLeader>,
     committed: Arc<AtomicU64>,
     /// Pending peer requests by id.
-    waiting: HashMap<u64, oneshot::Sender<Response>>,
+    pending: HashMap<u64, oneshot::Sender<Response>>,
     next_id: u64,
 }
 
-impl Running {
+impl QuorumLoop {
     fn run(mut self, received: &mpsc::Receiver<Event>) {
-        self.parts.newest.set(Arc::clone(self.parts.node.image()));
+        self.parts.latest_image.set(Arc::clone(self.parts.node.image()));
         loop {
             let until = self.parts.node.deadline_ms().saturating_sub(self.now_ms());
             let until = Duration::from_millis(until).min(MAX_SLEEP);
@@ -234,7 +234,7 @@ impl Running {
             }
             let now_ms = self.now_ms();
             match self.parts.node.handle_all(now_ms, inputs, &mut SystemEntropy) {
-                Ok(outputs) => outputs.into_iter().for_each(|output| self.perform(output)),
+                Ok(outputs) => outputs.into_iter().for_each(|output| self.execute(output)),
                 Err(error) => {
                     tracing::error!("the metadata quorum failed: {error}");
                     self.leader.send_replace(QuorumLeader::default());
@@ -253,11 +253,11 @@ impl Running {
         match event {
             Event::Input(input) => inputs.push(input),
             Event::Message { from, request, reply } => {
-                if self.waiting.len() >= PRUNE_ABOVE {
-                    self.waiting.retain(|_, reply| !reply.is_closed());
+                if self.pending.len() >= PRUNE_ABOVE {
+                    self.pending.retain(|_, reply| !reply.is_closed());
                 }
                 self.next_id += 1;
-                self.waiting.insert(self.next_id, reply);
+                self.pending.insert(self.next_id, reply);
                 inputs.push(Input::Request { from, id: self.next_id, request });
             }
             Event::Status(reply) => drop(reply.send(self.parts.node.status())),
@@ -267,12 +267,12 @@ impl Running {
         std::ops::ControlFlow::Continue(())
     }
 
-    fn perform(&mut self, output: Output) {
+    fn execute(&mut self, output: Output) {
         match output {
             Output::Request { to, id, request } => {
                 let events = self.events.clone();
-                self.parts.messenger.send(to, request, move |answer| {
-                    let input = match answer {
+                self.parts.messenger.send(to, request, move |result| {
+                    let input = match result {
                         Ok(response) => Input::Response { from: to, id, response },
                         Err(why) => Input::RequestFailed { to, id, why },
                     };
@@ -281,13 +281,13 @@ impl Running {
                 });
             }
             Output::Response { id, response, .. } => {
-                if let Some(reply) = self.waiting.remove(&id) {
+                if let Some(reply) = self.pending.remove(&id) {
                     // The requester may have disconnected.
                     reply.send(response).ok();
                 }
             }
             Output::Published(image) => {
-                self.parts.newest.set(Arc::clone(&image));
+                self.parts.latest_image.set(Arc::clone(&image));
                 self.committed.store(image.offset(), Ordering::Release);
             }
             Output::Done(done) => done.call(),

@@ -72,15 +72,15 @@ pub(crate) async fn call<R: ControllerRequest>(
 ) -> Result<R::Response, NoController> {
     let deadline = Instant::now() + timeout;
     loop {
-        let why = match attempt(cluster, request, deadline).await {
+        let reason = match attempt(cluster, request, deadline).await {
             Ok(response) if R::error_code(&response) == ErrorCode::NOT_CONTROLLER.0 => {
                 ErrorCode::NOT_CONTROLLER.message().to_owned()
             }
             Ok(response) => return Ok(response),
-            Err(why) => why,
+            Err(reason) => reason,
         };
         if Instant::now() + BACKOFF >= deadline {
-            return Err(NoController(why));
+            return Err(NoController(reason));
         }
         tokio::time::sleep(BACKOFF).await;
     }
@@ -91,18 +91,18 @@ async fn attempt<R: ControllerRequest>(
     request: &R,
     deadline: Instant,
 ) -> Result<R::Response, String> {
-    let left = deadline.saturating_duration_since(Instant::now()).min(ATTEMPT_TIMEOUT);
+    let remaining = deadline.saturating_duration_since(Instant::now()).min(ATTEMPT_TIMEOUT);
     match cluster.quorum.leader().node_id {
         None => Err("the metadata quorum has no leader".to_owned()),
         Some(node) if node == cluster.node_id => {
-            let answer = cluster.answer_here(R::VERSION, request);
-            let answer = tokio::time::timeout(left, answer).await;
-            answer.map_err(|_| "the request timed out".to_owned())?.map_err(|e| e.to_string())
+            let response = cluster.call_local(R::VERSION, request);
+            let response = tokio::time::timeout(remaining, response).await;
+            response.map_err(|_| "the request timed out".to_owned())?.map_err(|e| e.to_string())
         }
         Some(node) => {
-            let answer =
-                cluster.controllers.call(node, R::CHANNEL, R::VERSION, request, left).await;
-            answer.map_err(|e| e.to_string())
+            let response =
+                cluster.controllers.call(node, R::CHANNEL, R::VERSION, request, remaining).await;
+            response.map_err(|e| e.to_string())
         }
     }
 }

@@ -26,14 +26,14 @@ const INTERVAL: Duration = Duration::from_millis(250);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Delay before confirming a possibly transient "connection refused". It also lets brokers that die
 /// together be fenced together, so that none is elected to replace another.
-const REJECTED_AGAIN: Duration = Duration::from_millis(50);
+const CONFIRM_DELAY: Duration = Duration::from_millis(50);
 
 /// A registration that is watched.
-type Watched = (i32, i64);
+type BrokerRegistration = (i32, i64);
 
 /// A broker whose connection has ended.
-struct Ended {
-    of: Watched,
+struct Disconnect {
+    registration: BrokerRegistration,
     host: String,
     port: u16,
     /// Whether the reconnect failed with "connection refused".
@@ -42,51 +42,51 @@ struct Ended {
 
 /// Runs until `stop`. Idle while another node leads.
 pub(crate) async fn run(cluster: Arc<Cluster>, stop: CancellationToken) {
-    stop.run_until_cancelled(forever(&cluster)).await;
+    stop.run_until_cancelled(run_loop(&cluster)).await;
 }
 
-async fn forever(cluster: &Cluster) {
-    let mut watches: JoinSet<Ended> = JoinSet::new();
-    let mut watched: HashMap<Watched, tokio::task::AbortHandle> = HashMap::new();
+async fn run_loop(cluster: &Cluster) {
+    let mut watches: JoinSet<Disconnect> = JoinSet::new();
+    let mut watched: HashMap<BrokerRegistration, tokio::task::AbortHandle> = HashMap::new();
     let mut leader = cluster.quorum.leader_changes();
     loop {
         tokio::select! {
             () = sleep(INTERVAL) => {}
             Ok(()) = leader.changed() => {}
-            Some(ended) = watches.join_next() => {
-                let ended = with_others(ended, &mut watches).await;
-                watched.retain(|of, _| ended.iter().all(|ended| ended.of != *of));
-                fence(cluster, dead(ended).await).await;
+            Some(disconnects) = watches.join_next() => {
+                let disconnects = collect_disconnects(disconnects, &mut watches).await;
+                watched.retain(|registration, _| disconnects.iter().all(|disconnect| disconnect.registration != *registration));
+                fence(cluster, confirm_dead(disconnects).await).await;
             }
         }
         let image = cluster.image();
         let leads = cluster.quorum.leads();
         watched.retain(|(id, epoch), watch| {
-            let there = image.broker(*id).is_some_and(|b| b.epoch == *epoch && !b.fenced);
-            if !(there && leads) {
+            let is_active = image.broker(*id).is_some_and(|b| b.epoch == *epoch && !b.fenced);
+            if !(is_active && leads) {
                 watch.abort();
             }
-            there && leads
+            is_active && leads
         });
-        for other in image.brokers().filter(|b| leads && !b.fenced) {
-            let of = (other.id, other.epoch);
-            if other.id == cluster.node_id || watched.contains_key(&of) {
+        for broker in image.brokers().filter(|b| leads && !b.fenced) {
+            let registration = (broker.id, broker.epoch);
+            if broker.id == cluster.node_id || watched.contains_key(&registration) {
                 continue;
             }
-            let (host, port) = (other.host.to_string(), other.port);
-            let reached = cluster.peers.has_reached(other.id);
+            let (host, port) = (broker.host.to_string(), broker.port);
+            let reached = cluster.peers.has_connected(broker.id);
             let watch = watches.spawn(async move {
-                let is_suspect = rejects_next(&host, port, reached).await;
-                Ended { of, host, port, is_suspect }
+                let is_suspect = wait_for_refused_reconnect(&host, port, reached).await;
+                Disconnect { registration, host, port, is_suspect }
             });
-            watched.insert(of, watch);
+            watched.insert(registration, watch);
         }
     }
 }
 
 /// Waits for a disconnect and returns whether the reconnect is rejected. `reached` is whether the
 /// address was ever reachable.
-async fn rejects_next(host: &str, port: u16, reached: bool) -> bool {
+async fn wait_for_refused_reconnect(host: &str, port: u16, reached: bool) -> bool {
     match timeout(CONNECT_TIMEOUT, TcpStream::connect((host, port))).await {
         Ok(Ok(mut stream)) => {
             // A broker sends nothing unprompted, so the read returns only on close.
@@ -102,44 +102,51 @@ async fn rejects_next(host: &str, port: u16, reached: bool) -> bool {
             return false;
         }
     }
-    refuses(host, port).await
+    is_connection_refused(host, port).await
 }
 
 /// Collects the brokers that disconnect while `first` is suspected. Empty if the watch was
 /// cancelled.
-async fn with_others(first: Result<Ended, JoinError>, watches: &mut JoinSet<Ended>) -> Vec<Ended> {
-    let mut ended: Vec<Ended> = first.into_iter().collect();
-    if ended.iter().any(|ended| ended.is_suspect) {
-        sleep(REJECTED_AGAIN).await;
+async fn collect_disconnects(
+    first: Result<Disconnect, JoinError>,
+    watches: &mut JoinSet<Disconnect>,
+) -> Vec<Disconnect> {
+    let mut disconnects: Vec<Disconnect> = first.into_iter().collect();
+    if disconnects.iter().any(|disconnect| disconnect.is_suspect) {
+        sleep(CONFIRM_DELAY).await;
     }
-    while let Some(other) = watches.try_join_next() {
-        ended.extend(other);
+    while let Some(broker) = watches.try_join_next() {
+        disconnects.extend(broker);
     }
-    ended
+    disconnects
 }
 
 /// Returns the suspects that reject a second connection.
-async fn dead(ended: Vec<Ended>) -> Vec<Watched> {
-    let suspects = ended.into_iter().filter(|ended| ended.is_suspect);
-    let verdicts = suspects
-        .map(|ended| async move { refuses(&ended.host, ended.port).await.then_some(ended.of) });
-    futures_util::future::join_all(verdicts).await.into_iter().flatten().collect()
+async fn confirm_dead(disconnects: Vec<Disconnect>) -> Vec<BrokerRegistration> {
+    let suspects = disconnects.into_iter().filter(|disconnect| disconnect.is_suspect);
+    let probes = suspects.map(|disconnect| async move {
+        is_connection_refused(&disconnect.host, disconnect.port)
+            .await
+            .then_some(disconnect.registration)
+    });
+    futures_util::future::join_all(probes).await.into_iter().flatten().collect()
 }
 
-async fn refuses(host: &str, port: u16) -> bool {
+async fn is_connection_refused(host: &str, port: u16) -> bool {
     match timeout(CONNECT_TIMEOUT, TcpStream::connect((host, port))).await {
         Ok(Err(error)) => error.kind() == ErrorKind::ConnectionRefused,
         Ok(Ok(_)) | Err(_) => false,
     }
 }
 
-async fn fence(cluster: &Cluster, registrations: Vec<Watched>) {
+async fn fence(cluster: &Cluster, registrations: Vec<BrokerRegistration>) {
     if registrations.is_empty() {
         return;
     }
     let command = FenceDeadBrokers { registrations };
     // Another controller has its own watchdog.
-    if let Ok(brokers @ [_, ..]) = cluster.controller.submit_for_others(command).await.as_deref() {
+    if let Ok(brokers @ [_, ..]) = cluster.controller.submit_without_apply(command).await.as_deref()
+    {
         tracing::warn!(?brokers, "fenced brokers whose processes have exited");
     }
 }

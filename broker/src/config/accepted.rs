@@ -9,7 +9,7 @@ use super::table::broker_config;
 const LISTENER_PREFIX: &str = "listener.name.";
 
 /// Configs that can be set per listener. A trailing dot marks a prefix.
-const OF_LISTENERS: &[&str] = &[
+const PER_LISTENER: &[&str] = &[
     "ssl.",
     "sasl.",
     "connections.max.reauth.ms",
@@ -20,7 +20,7 @@ const OF_LISTENERS: &[&str] = &[
 
 /// These may have a SASL mechanism before the config:
 /// `listener.name.<listener>.<mechanism>.<config>`.
-const OF_MECHANISMS: &[&str] = &[
+const PER_MECHANISM: &[&str] = &[
     "connections.max.reauth.ms",
     "sasl.jaas.config",
     "sasl.login.callback.handler.class",
@@ -29,7 +29,7 @@ const OF_MECHANISMS: &[&str] = &[
 ];
 
 /// Prefixes of keys for Java classes named by other configs.
-const OF_CLASSES: &[&str] = &["config.providers.", "metrics.context."];
+const CLASS_PREFIXES: &[&str] = &["config.providers.", "metrics.context."];
 
 /// Configs whose values define further key prefixes.
 const PREFIX_CONFIGS: &[&str] =
@@ -65,18 +65,18 @@ pub(super) enum Property<'a> {
     /// A plain config key, possibly unknown.
     Config(&'a str),
     /// This config, for one listener.
-    OfListener(&'a str),
+    ListenerOverride(&'a str),
     /// Known, and without effect for this reason.
     Ignored(&'static str),
 }
 
 impl<'a> Property<'a> {
     /// Classifies `key`, given the other properties.
-    pub(super) fn of(key: &'a str, properties: &BTreeMap<String, String>) -> Self {
+    pub(super) fn classify(key: &'a str, properties: &BTreeMap<String, String>) -> Self {
         if let Some((_, config)) =
             key.strip_prefix(LISTENER_PREFIX).and_then(|rest| rest.split_once('.'))
         {
-            return Self::OfListener(without_mechanism(config).unwrap_or(config));
+            return Self::ListenerOverride(without_mechanism(config).unwrap_or(config));
         }
         if let Some(config) = without_mechanism(key) {
             return Self::Config(config);
@@ -91,7 +91,7 @@ impl<'a> Property<'a> {
             let default = broker_config(config).and_then(|def| def.default);
             properties.get(*config).map(String::as_str).or(default)
         });
-        let mut prefixes = OF_CLASSES.iter().copied().chain(prefixes);
+        let mut prefixes = CLASS_PREFIXES.iter().copied().chain(prefixes);
         if prefixes.any(|prefix| !prefix.is_empty() && key.starts_with(prefix)) {
             return Self::Ignored("Java classes are not loaded.");
         }
@@ -101,16 +101,18 @@ impl<'a> Property<'a> {
 
 /// Returns the definition behind a key with a listener prefix, if listeners can override it.
 pub(crate) fn listener_config(key: &str) -> Option<&'static ConfigDef> {
-    let Property::OfListener(config) = Property::of(key, &BTreeMap::new()) else { return None };
+    let Property::ListenerOverride(config) = Property::classify(key, &BTreeMap::new()) else {
+        return None;
+    };
     let matches =
         |start: &&str| config == *start || (start.ends_with('.') && config.starts_with(start));
-    broker_config(config).filter(|_| OF_LISTENERS.iter().any(matches))
+    broker_config(config).filter(|_| PER_LISTENER.iter().any(matches))
 }
 
 /// The config in `<mechanism>.<config>`.
 fn without_mechanism(key: &str) -> Option<&str> {
     let (_, config) = key.split_once('.')?;
-    (OF_MECHANISMS.contains(&config) || config.starts_with("sasl.oauthbearer.")).then_some(config)
+    (PER_MECHANISM.contains(&config) || config.starts_with("sasl.oauthbearer.")).then_some(config)
 }
 
 #[cfg(test)]
@@ -118,17 +120,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_that_kafka_takes_are_known() {
-        let own = ("remote.log.storage.manager.impl.prefix".to_owned(), "tier.".to_owned());
-        let properties = BTreeMap::from([own]);
-        let of = |key| Property::of(key, &properties);
-        let is_ignored = |key| matches!(of(key), Property::Ignored(_));
-        assert_eq!(of("num.partitions"), Property::Config("num.partitions"));
-        assert_eq!(of("num.partition"), Property::Config("num.partition"));
-        assert_eq!(of("listener.name.a.ssl.client.auth"), Property::OfListener("ssl.client.auth"));
+    fn recognizes_keys_that_kafka_accepts() {
+        let custom = ("remote.log.storage.manager.impl.prefix".to_owned(), "tier.".to_owned());
+        let properties = BTreeMap::from([custom]);
+        let classify = |key| Property::classify(key, &properties);
+        let is_ignored = |key| matches!(classify(key), Property::Ignored(_));
+        assert_eq!(classify("num.partitions"), Property::Config("num.partitions"));
+        assert_eq!(classify("num.partition"), Property::Config("num.partition"));
+        assert_eq!(
+            classify("listener.name.a.ssl.client.auth"),
+            Property::ListenerOverride("ssl.client.auth")
+        );
         for mechanism in ["", "scram-sha-256."] {
             let key = format!("listener.name.a.{mechanism}sasl.jaas.config");
-            assert_eq!(Property::of(&key, &properties), Property::OfListener("sasl.jaas.config"));
+            assert_eq!(
+                Property::classify(&key, &properties),
+                Property::ListenerOverride("sasl.jaas.config")
+            );
         }
         assert!(is_ignored("config.providers.file.class"));
         assert!(is_ignored("rlmm.config.remote.log.metadata.topic.replication.factor"));

@@ -9,7 +9,7 @@ use super::def::Update::ClusterWide;
 use super::def::Valid::{Any, Range};
 use super::def::{ConfigDef, list_items};
 
-pub(crate) const WITHOUT_EFFECT: &str = "Client metrics are not collected.";
+pub(crate) const IGNORED_REASON: &str = "Client metrics are not collected.";
 
 pub(crate) const CONFIGS: &[ConfigDef] = &[
     ConfigDef {

@@ -53,7 +53,7 @@ pub(crate) enum Valid {
     /// `*`, or `partition:broker,…`.
     ThrottledReplicas,
     /// `host:number,…`.
-    NumberOfHosts,
+    HostCounts,
 }
 
 /// Where a config may be changed.
@@ -172,7 +172,7 @@ impl Valid {
                 "must be the literal '*' or a list of replicas in the form [partitionId]:[brokerId],…"
                     .to_owned(),
             ),
-            Valid::NumberOfHosts if !list_items(value).all(is_number_of_host) => {
+            Valid::HostCounts if !list_items(value).all(is_host_count) => {
                 Err("must be a list in the form [host]:[number],[host]:[number],…".to_owned())
             }
             _ => Ok(()),
@@ -184,7 +184,7 @@ pub(crate) fn list_items(value: &str) -> impl Iterator<Item = &str> {
     value.split(',').map(str::trim).filter(|item| !item.is_empty())
 }
 
-fn is_number_of_host(item: &str) -> bool {
+fn is_host_count(item: &str) -> bool {
     item.rsplit_once(':').is_some_and(|(host, number)| {
         !host.trim().is_empty() && number.trim().parse::<i32>().is_ok_and(|number| number >= 0)
     })

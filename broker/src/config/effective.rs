@@ -4,7 +4,7 @@ use quorum::MetadataImage;
 use quorum::image::TopicImage;
 use quorum::record::ConfigResource;
 
-use super::contradictions;
+use super::conflicts;
 use super::def::ConfigDef;
 use super::properties::{self, PropertiesError};
 use super::synonyms;
@@ -67,19 +67,19 @@ impl Configs {
         properties: &BTreeMap<String, String>,
     ) -> Result<Self, PropertiesError> {
         properties::check(properties)?;
-        properties::warn_without_effect(properties);
+        properties::warn_about_ignored(properties);
         let mut statics = properties.clone();
         // As in Kafka: tools ask for either name.
         statics.insert("broker.id".to_owned(), node_id.to_string());
         let configs = Self { node_id, statics };
-        for contradiction in contradictions::of_properties(&configs) {
-            tracing::warn!("{contradiction}");
+        for conflict in conflicts::in_properties(&configs) {
+            tracing::warn!("{conflict}");
         }
         Ok(configs)
     }
 
     /// Exposes a value from outside the properties to DescribeConfigs.
-    pub(crate) fn show(&mut self, key: &str, value: String) {
+    pub(crate) fn set_static(&mut self, key: &str, value: String) {
         debug_assert!(broker_config(key).is_some(), "{key}");
         self.statics.insert(key.to_owned(), value);
     }
@@ -99,9 +99,9 @@ impl Configs {
 
     /// Returns the value for topics without an override.
     pub(crate) fn topic_default(&self, image: &MetadataImage, key: &str) -> String {
-        let behind = synonyms::of_topic(key);
+        let fallbacks = synonyms::for_topic(key);
         for layer in Layer::ALL {
-            for (name, unit) in behind {
+            for (name, unit) in fallbacks {
                 if let Some(value) = self.layer(image, layer, name) {
                     return unit.convert(value);
                 }
@@ -161,8 +161,8 @@ impl Configs {
             let value = Some(value.clone());
             entries.push(Entry { name: def.name, value, source: Source::Topic });
         }
-        let behind = synonyms::of_topic(def.name);
-        self.explain(image, behind.iter().map(|(name, _)| *name), &mut entries);
+        let fallbacks = synonyms::for_topic(def.name);
+        self.explain(image, fallbacks.iter().map(|(name, _)| *name), &mut entries);
         if entries.is_empty() {
             let value = def.default.map(str::to_owned);
             entries.push(Entry { name: def.name, value, source: Source::Default });
@@ -177,7 +177,7 @@ impl Configs {
         def: &'static ConfigDef,
     ) -> (Option<String>, Vec<Entry>) {
         let mut entries = Vec::new();
-        let names = std::iter::once(def.name).chain(synonyms::of_broker(def.name).iter().copied());
+        let names = std::iter::once(def.name).chain(synonyms::for_broker(def.name).iter().copied());
         self.explain(image, names, &mut entries);
         if entries.is_empty() {
             entries.push(Entry { name: def.name, value: None, source: Source::Default });
@@ -192,15 +192,19 @@ impl Configs {
         group_id: &str,
         def: &'static ConfigDef,
     ) -> (Option<String>, Vec<Entry>) {
-        let own = image.configs(&ConfigResource::Group(group_id.to_owned()));
-        let own = own.and_then(|configs| configs.get(def.name)).cloned();
-        let for_all = broker_config(&format!("group.{}", def.name));
+        let group_value = image.configs(&ConfigResource::Group(group_id.to_owned()));
+        let group_value = group_value.and_then(|configs| configs.get(def.name)).cloned();
+        let broker_default = broker_config(&format!("group.{}", def.name));
         let mut entries = Vec::new();
-        if own.is_some() {
-            entries.push(Entry { name: def.name, value: own.clone(), source: Source::Group });
+        if group_value.is_some() {
+            entries.push(Entry {
+                name: def.name,
+                value: group_value.clone(),
+                source: Source::Group,
+            });
         }
-        self.explain(image, for_all.into_iter().map(|def| def.name), &mut entries);
-        let value = own.or_else(|| self.broker(image, for_all?.name));
+        self.explain(image, broker_default.into_iter().map(|def| def.name), &mut entries);
+        let value = group_value.or_else(|| self.broker(image, broker_default?.name));
         (value.or_else(|| def.default.map(str::to_owned)), entries)
     }
 

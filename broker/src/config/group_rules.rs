@@ -9,18 +9,18 @@ use super::effective::Configs;
 const PROTOCOLS: [&str; 2] = ["consumer", "streams"];
 
 /// Returns the broker keys for the minimum and maximum of `<protocol>.<what>`, if any.
-pub(crate) fn limit_keys(protocol: &str, what: &str) -> Option<(Option<String>, String)> {
-    let key = |side: &str, what: &str| format!("group.{protocol}.{side}.{what}");
-    match what {
+pub(crate) fn limit_keys(protocol: &str, setting: &str) -> Option<(Option<String>, String)> {
+    let key = |bound: &str, setting: &str| format!("group.{protocol}.{bound}.{setting}");
+    match setting {
         "initial.rebalance.delay.ms" | "auto.offset.reset" => None,
         "num.standby.replicas" => Some((None, key("max", "standby.replicas"))),
-        _ => Some((Some(key("min", what)), key("max", what))),
+        _ => Some((Some(key("min", setting)), key("max", setting))),
     }
 }
 
 /// Checks a group override against the broker's limits.
 pub(super) fn check(configs: &Configs, key: &str, value: &str) -> Result<(), String> {
-    let limits = key.split_once('.').and_then(|(protocol, what)| limit_keys(protocol, what));
+    let limits = key.split_once('.').and_then(|(protocol, setting)| limit_keys(protocol, setting));
     let (Some((min, max)), Ok(value)) = (limits, value.trim().parse::<i64>()) else {
         return Ok(());
     };
@@ -33,15 +33,16 @@ pub(super) fn check(configs: &Configs, key: &str, value: &str) -> Result<(), Str
 }
 
 /// Checks the configs of a group against each other.
-pub(super) fn check_all(configs: &Configs, of_group: &ConfigMap) -> Result<(), ConfigError> {
+pub(super) fn check_all(configs: &Configs, group_configs: &ConfigMap) -> Result<(), ConfigError> {
     let ms = |key: &str| {
-        let own = of_group.get(key).and_then(|value| value.trim().parse().ok());
-        own.unwrap_or_else(|| configs.static_long(&format!("group.{key}")))
+        let group_value = group_configs.get(key).and_then(|value| value.trim().parse().ok());
+        group_value.unwrap_or_else(|| configs.static_long(&format!("group.{key}")))
     };
     for protocol in PROTOCOLS {
         let session = format!("{protocol}.session.timeout.ms");
         let heartbeat = format!("{protocol}.heartbeat.interval.ms");
-        let is_set = of_group.contains_key(&*session) || of_group.contains_key(&*heartbeat);
+        let is_set =
+            group_configs.contains_key(&*session) || group_configs.contains_key(&*heartbeat);
         let (session_ms, heartbeat_ms) = (ms(&session), ms(&heartbeat));
         if is_set && heartbeat_ms >= session_ms {
             return Err(ConfigError::Invalid {

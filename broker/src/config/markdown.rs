@@ -2,8 +2,8 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use super::def::{ConfigDef, Kind, Update, Valid};
+use super::ignored::{self, DEFAULT_REASON, GROUPS};
 use super::table::{broker_configs, group_configs, topic_configs};
-use super::without_effect::{self, GROUPS, OTHERWISE};
 
 /// The reference page of all configs (`docs/reference/config.md`).
 pub fn markdown() -> String {
@@ -13,23 +13,22 @@ pub fn markdown() -> String {
          have no effect here are accepted and shown to clients, so that existing files and tools work; they are listed at \
          the end, with the reason.\n",
     );
-    let (topics, without): (Vec<_>, Vec<_>) =
-        topic_configs().partition(|def| without_effect::of_topic(def.name).is_none());
+    let (topics, ignored_topics): (Vec<_>, Vec<_>) =
+        topic_configs().partition(|def| ignored::for_topic(def.name).is_none());
     section(&mut page, "Topic configs", &topics);
-    let groups = group_configs().filter(|def| without_effect::of_group(def.name).is_none());
+    let groups = group_configs().filter(|def| ignored::for_group(def.name).is_none());
     section(&mut page, "Group configs", &groups.collect::<Vec<_>>());
-    let (brokers, others): (Vec<_>, Vec<_>) =
-        broker_configs().partition(|def| without_effect::of_broker(def.name).is_none());
+    let (brokers, ignored_brokers): (Vec<_>, Vec<_>) =
+        broker_configs().partition(|def| ignored::for_broker(def.name).is_none());
     section(&mut page, "Broker configs", &brokers);
     page.push_str("\n## Configs without effect\n");
-    let reasons = GROUPS.iter().map(|group| group.reason).chain([OTHERWISE]);
+    let reasons = GROUPS.iter().map(|group| group.reason).chain([DEFAULT_REASON]);
     for reason in reasons {
         let topics =
-            without.iter().filter(|def| without_effect::of_topic(def.name) == Some(reason));
+            ignored_topics.iter().filter(|def| ignored::for_topic(def.name) == Some(reason));
         let brokers =
-            others.iter().filter(|def| without_effect::of_broker(def.name) == Some(reason));
-        let groups =
-            group_configs().filter(|def| without_effect::of_group(def.name) == Some(reason));
+            ignored_brokers.iter().filter(|def| ignored::for_broker(def.name) == Some(reason));
+        let groups = group_configs().filter(|def| ignored::for_group(def.name) == Some(reason));
         let names: BTreeSet<String> = topics
             .chain(brokers)
             .copied()
@@ -95,7 +94,7 @@ fn allowed(valid: &Valid) -> String {
         Valid::ListOf(names) => format!("list of {}", names.join(", ")),
         Valid::NonEmpty => "not empty".to_owned(),
         Valid::GzipLevel => "1 to 9, -1".to_owned(),
-        Valid::NumberOfHosts => "`host:number,…`".to_owned(),
+        Valid::HostCounts => "`host:number,…`".to_owned(),
         Valid::ThrottledReplicas => "`*` or `partition:broker,…`".to_owned(),
     }
 }

@@ -11,9 +11,9 @@
 //! | `client_metrics` | the configs of client metrics subscriptions |
 //! | `properties` | a broker's properties file |
 //! | `accepted` | undocumented keys that Kafka accepts |
-//! | `contradictions` | conflicting values |
+//! | `conflicts` | conflicting values |
 //! | `support` | the configs that have an effect |
-//! | `without_effect` | why the others have none |
+//! | `ignored` | why the others have none |
 //! | `markdown` | the reference page |
 //!
 //! Layers, first wins: topic or group, this broker (dynamic), all brokers (dynamic), this broker's
@@ -21,10 +21,11 @@
 
 mod accepted;
 pub(crate) mod client_metrics;
-mod contradictions;
+mod conflicts;
 mod def;
 mod effective;
 mod group_rules;
+pub(crate) mod ignored;
 mod markdown;
 mod nearest;
 mod properties;
@@ -32,12 +33,12 @@ mod schema;
 mod support;
 mod synonyms;
 mod table;
-pub(crate) mod without_effect;
 
 pub(crate) use accepted::listener_config;
 pub(crate) use def::{ConfigDef, Kind, Update, list_items};
 pub(crate) use effective::{Configs, Entry, Source};
 pub(crate) use group_rules::limit_keys;
+pub use ignored::for_topic as why_topic_config_is_ignored;
 pub use markdown::markdown;
 pub use properties::{
     PropertiesError, check as check_broker_configs, why_ignored as why_broker_config_is_ignored,
@@ -45,7 +46,6 @@ pub use properties::{
 pub(crate) use schema::{TableSchema, super_users};
 pub use schema::{TopicConfigError, check_topic_configs};
 pub(crate) use table::{broker_configs, group_configs, topic_configs};
-pub use without_effect::of_topic as why_topic_config_is_ignored;
 
 #[cfg(test)]
 mod tests;

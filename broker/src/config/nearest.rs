@@ -1,12 +1,16 @@
 /// Returns the name most similar to `key`, if any is close.
 pub(super) fn nearest<'a>(key: &str, names: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     // A longer key cannot be a typo, and would be expensive to compare.
-    const LONGEST: usize = 100;
-    if key.len() > LONGEST {
+    const MAX_KEY_LEN: usize = 100;
+    if key.len() > MAX_KEY_LEN {
         return None;
     }
-    let most = (key.len() / 3).max(1);
-    names.map(|name| (distance(key, name), name)).filter(|(d, _)| *d <= most).min().map(|(_, n)| n)
+    let max_distance = (key.len() / 3).max(1);
+    names
+        .map(|name| (distance(key, name), name))
+        .filter(|(d, _)| *d <= max_distance)
+        .min()
+        .map(|(_, n)| n)
 }
 
 /// Returns the Levenshtein distance.
@@ -31,10 +35,10 @@ mod tests {
     #[test]
     fn nearest_name() {
         let names = ["log.retention.ms", "log.retention.bytes", "num.partitions"];
-        let ask = |key| nearest(key, names.into_iter());
-        assert_eq!(ask("log.retentoin.ms"), Some("log.retention.ms"));
-        assert_eq!(ask("num.partition"), Some("num.partitions"));
-        assert_eq!(ask("zzz"), None);
-        assert_eq!(ask(&"log.retention.ms".repeat(50)), None);
+        let suggest = |key| nearest(key, names.into_iter());
+        assert_eq!(suggest("log.retentoin.ms"), Some("log.retention.ms"));
+        assert_eq!(suggest("num.partition"), Some("num.partitions"));
+        assert_eq!(suggest("zzz"), None);
+        assert_eq!(suggest(&"log.retention.ms".repeat(50)), None);
     }
 }

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use thiserror::Error;
 
 use super::accepted::{Property, listener_config};
+use super::ignored;
 use super::nearest::nearest;
-use super::schema::check_served;
+use super::schema::check_supported;
 use super::table::{broker_config, broker_configs};
-use super::without_effect;
 
 /// All errors found in a broker's properties.
 #[derive(Debug, Error, Clone, PartialEq, Eq)]
@@ -20,13 +20,15 @@ pub struct PropertiesError(pub Vec<String>);
 /// # Errors
 /// If a value is invalid or a key is unknown. The error suggests the closest key.
 pub fn check(properties: &BTreeMap<String, String>) -> Result<(), PropertiesError> {
-    let faults: Vec<String> =
-        properties.iter().filter_map(|(key, value)| fault(key, value, properties)).collect();
-    if faults.is_empty() { Ok(()) } else { Err(PropertiesError(faults)) }
+    let errors: Vec<String> = properties
+        .iter()
+        .filter_map(|(key, value)| validation_error(key, value, properties))
+        .collect();
+    if errors.is_empty() { Ok(()) } else { Err(PropertiesError(errors)) }
 }
 
 /// Warns about ignored properties, so that a security setting never silently has no effect.
-pub(super) fn warn_without_effect(properties: &BTreeMap<String, String>) {
+pub(super) fn warn_about_ignored(properties: &BTreeMap<String, String>) {
     for (key, value) in properties {
         if let Some(reason) = why_ignored(key, value, properties) {
             tracing::warn!(key, reason, "this property is accepted but has no effect");
@@ -41,37 +43,41 @@ pub fn why_ignored(
     value: &str,
     properties: &BTreeMap<String, String>,
 ) -> Option<&'static str> {
-    let (config, of_listener) = match Property::of(key, properties) {
+    let (config, is_listener_override) = match Property::classify(key, properties) {
         Property::Ignored(reason) => return Some(reason),
         Property::Config(config) => (config, false),
-        Property::OfListener(config) => (config, true),
+        Property::ListenerOverride(config) => (config, true),
     };
     let default = broker_config(config).and_then(|def| def.default).unwrap_or_default();
     if value.trim() == default {
         return None;
     }
-    let reason = without_effect::of_broker(config);
-    let is_general = of_listener && listener_config(key).is_none();
+    let reason = ignored::for_broker(config);
+    let is_general = is_listener_override && listener_config(key).is_none();
     reason
         .or(is_general.then_some("It applies to all listeners: set it without a listener prefix."))
 }
 
-fn fault(key: &str, value: &str, properties: &BTreeMap<String, String>) -> Option<String> {
-    let name = match Property::of(key, properties) {
+fn validation_error(
+    key: &str,
+    value: &str,
+    properties: &BTreeMap<String, String>,
+) -> Option<String> {
+    let name = match Property::classify(key, properties) {
         Property::Ignored(_) => return None,
-        Property::Config(name) | Property::OfListener(name) => name,
+        Property::Config(name) | Property::ListenerOverride(name) => name,
     };
     let Some(def) = broker_config(name) else {
         let names = broker_configs().map(|def| def.name);
         let hint = nearest(name, names).map_or_else(
             || "the configs of a broker are listed in docs/reference/config.md".to_owned(),
-            |near| format!("did you mean `{near}`?"),
+            |suggestion| format!("did you mean `{suggestion}`?"),
         );
         return Some(format!("unknown broker property `{key}`: {hint}"));
     };
-    let shown = if def.is_sensitive() { "[hidden]" } else { value };
-    let checked = def.check(value).and_then(|()| check_served(def, value));
-    checked.err().map(|why| format!("broker property `{key}={shown}`: {why}"))
+    let displayed = if def.is_sensitive() { "[hidden]" } else { value };
+    let checked = def.check(value).and_then(|()| check_supported(def, value));
+    checked.err().map(|reason| format!("broker property `{key}={displayed}`: {reason}"))
 }
 
 #[cfg(test)]

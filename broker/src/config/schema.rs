@@ -13,7 +13,7 @@ use super::nearest::nearest;
 use super::table::{
     broker_config, broker_configs, group_config, group_configs, topic_config, topic_configs,
 };
-use super::{contradictions, group_rules};
+use super::{conflicts, group_rules};
 
 /// A topic config that the controller would reject.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -36,17 +36,17 @@ pub fn check_topic_configs(
 ) -> Result<(), TopicConfigError> {
     let resource = ConfigResource::Topic(String::new());
     let schema = TableSchema::default();
-    let refused = |key: &str, error: ConfigError| TopicConfigError {
+    let topic_error = |key: &str, error: ConfigError| TopicConfigError {
         key: key.to_owned(),
         message: error.to_string(),
     };
     for (key, value) in configs.iter().filter(|(key, _)| is_set(key)) {
-        schema.check(&resource, key, value).map_err(|error| refused(key, error))?;
+        schema.check(&resource, key, value).map_err(|error| topic_error(key, error))?;
     }
     schema.check_all(&resource, configs).map_err(|error| {
         let key =
             if let ConfigError::Invalid { key, .. } = &error { key.clone() } else { String::new() };
-        refused(&key, error)
+        topic_error(&key, error)
     })
 }
 
@@ -64,11 +64,11 @@ impl TableSchema {
 
     /// Rejects limits that would block the connections needed to revert them.
     fn check_connections(&self, configs: &ConfigMap) -> Result<(), ConfigError> {
-        let reason = contradictions::locks_everybody_out(configs);
-        match reason.filter(|_| !self.configs.is_static(contradictions::OVERRIDES)) {
+        let reason = conflicts::blocks_all_connections(configs);
+        match reason.filter(|_| !self.configs.is_static(conflicts::OVERRIDES)) {
             None => Ok(()),
             Some(reason) => Err(ConfigError::Invalid {
-                key: contradictions::PER_IP.to_owned(),
+                key: conflicts::PER_IP.to_owned(),
                 value: "0".to_owned(),
                 reason: reason.to_owned(),
             }),
@@ -78,10 +78,10 @@ impl TableSchema {
 
 impl ConfigSchema for TableSchema {
     fn check(&self, resource: &ConfigResource, key: &str, value: &str) -> Result<(), ConfigError> {
-        let def = changeable(resource, key)?;
+        let def = dynamic_config(resource, key)?;
         let invalid = |reason| {
-            let shown = if def.is_sensitive() { "[hidden]" } else { value };
-            ConfigError::Invalid { key: key.to_owned(), value: shown.to_owned(), reason }
+            let displayed = if def.is_sensitive() { "[hidden]" } else { value };
+            ConfigError::Invalid { key: key.to_owned(), value: displayed.to_owned(), reason }
         };
         def.check(value).and_then(|()| check_dynamic(def, value)).map_err(
             |reason| match resource {
@@ -92,13 +92,13 @@ impl ConfigSchema for TableSchema {
         )?;
         let allowed = match resource {
             ConfigResource::Group(_) => group_rules::check(&self.configs, key, value),
-            _ => check_storable(def).and_then(|()| check_served(def, value)),
+            _ => check_storable(def).and_then(|()| check_supported(def, value)),
         };
         allowed.map_err(invalid)
     }
 
     fn check_key(&self, resource: &ConfigResource, key: &str) -> Result<(), ConfigError> {
-        changeable(resource, key).map(|_| ())
+        dynamic_config(resource, key).map(|_| ())
     }
 
     fn check_all(&self, resource: &ConfigResource, configs: &ConfigMap) -> Result<(), ConfigError> {
@@ -132,19 +132,19 @@ fn find(resource: &ConfigResource, key: &str) -> Option<&'static ConfigDef> {
     }
 }
 
-fn changeable(resource: &ConfigResource, key: &str) -> Result<&'static ConfigDef, ConfigError> {
+fn dynamic_config(resource: &ConfigResource, key: &str) -> Result<&'static ConfigDef, ConfigError> {
     let Some(def) = find(resource, key) else {
-        let (kind, near) = match resource {
+        let (kind, suggestion) = match resource {
             ConfigResource::Topic(_) => ("topic", nearest(key, topic_configs().map(|d| d.name))),
             ConfigResource::Broker(_) => ("broker", nearest(key, broker_configs().map(|d| d.name))),
             ConfigResource::Group(_) => ("group", nearest(key, group_configs().map(|d| d.name))),
         };
-        return Err(ConfigError::Unknown { kind, key: key.to_owned(), nearest: near });
+        return Err(ConfigError::Unknown { kind, key: key.to_owned(), nearest: suggestion });
     };
-    let for_all = *resource == ConfigResource::Broker(None);
+    let is_cluster_default = *resource == ConfigResource::Broker(None);
     match def.update {
         Update::ClusterWide => Ok(def),
-        Update::PerBroker if !for_all => Ok(def),
+        Update::PerBroker if !is_cluster_default => Ok(def),
         Update::PerBroker | Update::ReadOnly => Err(ConfigError::ReadOnly(def.name.to_owned())),
     }
 }
@@ -181,7 +181,7 @@ fn check_storable(def: &ConfigDef) -> Result<(), String> {
 }
 
 /// Rejects values that Kafka allows but that would be harmful to accept silently.
-pub(super) fn check_served(def: &ConfigDef, value: &str) -> Result<(), String> {
+pub(super) fn check_supported(def: &ConfigDef, value: &str) -> Result<(), String> {
     match def.name {
         "remote.storage.enable" if value.trim().eq_ignore_ascii_case("true") => {
             Err("Tiered Storage functionality is disabled in the broker".to_owned())
@@ -196,9 +196,8 @@ pub(super) fn check_served(def: &ConfigDef, value: &str) -> Result<(), String> {
         "authorizer.class.name" if !["", STANDARD_AUTHORIZER].contains(&value.trim()) => {
             Err(format!("only {STANDARD_AUTHORIZER} is known"))
         }
-        "super.users" => {
-            super_users(value).try_for_each(|user| user.map(drop).map_err(|why| why.to_string()))
-        }
+        "super.users" => super_users(value)
+            .try_for_each(|user| user.map(drop).map_err(|reason| reason.to_string())),
         "replica.selector.class" => match value.trim().rsplit('.').next() {
             None | Some("" | "RackAwareReplicaSelector" | "LeaderSelector") => Ok(()),
             Some(_) => Err("only RackAwareReplicaSelector and LeaderSelector are known".to_owned()),

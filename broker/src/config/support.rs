@@ -247,7 +247,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_configs_that_exist_are_named() {
+    fn lists_only_existing_configs() {
         for key in BROKER {
             assert!(broker_config(key).is_some(), "{key}");
         }
@@ -260,7 +260,7 @@ mod tests {
     #[test]
     fn topic_configs_have_an_effect_with_their_defaults() {
         for def in topic_configs() {
-            for (broker, _) in synonyms::of_topic(def.name) {
+            for (broker, _) in synonyms::for_topic(def.name) {
                 assert_eq!(has_effect(broker), topic_has_effect(def.name), "{broker}");
             }
         }

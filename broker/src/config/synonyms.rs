@@ -58,12 +58,12 @@ const BROKER: &[&[&str]] = &[
 ];
 
 /// Returns a topic config's broker synonyms in order of precedence.
-pub(super) fn of_topic(key: &str) -> &'static [(&'static str, Unit)] {
+pub(super) fn for_topic(key: &str) -> &'static [(&'static str, Unit)] {
     TOPIC.iter().find(|(topic, _)| *topic == key).map_or(&[], |(_, brokers)| brokers)
 }
 
 /// Returns a broker config's fallbacks.
-pub(super) fn of_broker(key: &str) -> &'static [&'static str] {
+pub(super) fn for_broker(key: &str) -> &'static [&'static str] {
     let after = |group: &&'static [&'static str]| {
         let at = group.iter().position(|name| *name == key)?;
         group.get(at + 1..)

@@ -41,7 +41,7 @@ fn all_defaults_are_valid() {
 fn defaults_of_topics_and_brokers_agree() {
     let (configs, image) = (configs(&[]).unwrap(), image(&[]));
     for def in topic_configs() {
-        for (name, unit) in synonyms::of_topic(def.name) {
+        for (name, unit) in synonyms::for_topic(def.name) {
             let broker = broker_config(name).unwrap_or_else(|| panic!("{name}"));
             if let Some(default) = broker.default {
                 assert_eq!(Some(&*unit.convert(default)), def.default, "{} and {name}", def.name);
@@ -87,17 +87,17 @@ fn first_layer_with_value_wins() {
             Source::Topic,
         ),
     ];
-    for (properties, set, want, source) in table {
+    for (properties, set, expected, source) in table {
         let (configs, image) = (configs(&properties).unwrap(), image(&set));
         let topic = image.topic("t").unwrap();
         assert_eq!(
             configs.topic_long(&image, topic, "retention.ms"),
-            want,
+            expected,
             "{properties:?} {set:?}"
         );
         let (value, entries) =
             configs.explain_topic(&image, topic, topic_config("retention.ms").unwrap());
-        assert_eq!(value, Some(want.to_string()));
+        assert_eq!(value, Some(expected.to_string()));
         assert_eq!(entries[0].source, source, "{properties:?} {set:?}");
     }
 }
@@ -132,9 +132,9 @@ fn values_are_checked_by_type_and_range() {
         ("remote.storage.enable", "true", false),
         ("retention.mss", "1", false),
     ];
-    for (key, value, good) in table {
+    for (key, value, is_valid) in table {
         let result = TableSchema::default().check(&topic, key, value);
-        assert_eq!(result.is_ok(), good, "{key}={value}: {result:?}");
+        assert_eq!(result.is_ok(), is_valid, "{key}={value}: {result:?}");
         if let Err(e) = result {
             assert_eq!(e.code(), ErrorCode::INVALID_CONFIG);
         }
@@ -152,10 +152,10 @@ fn dynamic_updates_follow_kafka_update_modes() {
         (&all, "listeners", Err(ErrorCode::INVALID_REQUEST)),
         (&all, "nope", Err(ErrorCode::INVALID_CONFIG)),
     ];
-    for (resource, key, want) in table {
+    for (resource, key, expected) in table {
         assert_eq!(
             TableSchema::default().check_key(resource, key).map_err(|e| e.code()),
-            want,
+            expected,
             "{key}"
         );
     }
@@ -175,7 +175,7 @@ fn invalid_properties_report_all_errors_with_suggestions() {
 
 /// Uses the broker properties shipped with Apache Kafka 4.3.
 #[test]
-fn kafkas_own_file_is_accepted() {
+fn accepts_kafka_default_properties() {
     let file = "process.roles=broker,controller
         node.id=1
         controller.quorum.bootstrap.servers=localhost:9093
@@ -205,7 +205,7 @@ fn kafkas_own_file_is_accepted() {
 }
 
 #[test]
-fn the_reference_page_names_every_config() {
+fn reference_page_lists_every_config() {
     let page = markdown();
     for def in broker_configs().chain(topic_configs()) {
         assert!(page.contains(&format!("`{}`", def.name)), "{}", def.name);

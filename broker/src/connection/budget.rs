@@ -13,14 +13,14 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use crate::metrics::connection::ConnectionMetrics;
 
 /// Frames up to this size are those of clients with default settings.
-const ORDINARY_BYTES: usize = 2 * 1024 * 1024;
+const REGULAR_FRAME_BYTES: usize = 2 * 1024 * 1024;
 
 /// The kind of peer that sends a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Sender {
     Node,
     Client,
-    NotLoggedIn,
+    Unauthenticated,
 }
 
 /// Three pools, so that the frames in one never wait for those in another.
@@ -29,9 +29,9 @@ pub(crate) struct Budget {
     /// A quarter of the budget, for other nodes.
     nodes: Arc<Pool>,
     /// Half of the budget.
-    ordinary: Arc<Pool>,
+    regular: Arc<Pool>,
     /// A quarter, for very large frames and unauthenticated clients.
-    others: Arc<Pool>,
+    untrusted: Arc<Pool>,
 }
 
 #[derive(Debug)]
@@ -51,17 +51,23 @@ impl Budget {
                 metrics: metrics.clone(),
             })
         };
-        Self { nodes: pool(bytes / 4), ordinary: pool(bytes / 2), others: pool(bytes / 4) }
+        Self { nodes: pool(bytes / 4), regular: pool(bytes / 2), untrusted: pool(bytes / 4) }
     }
 
     /// An empty share for one frame.
-    pub(super) fn share(&self, sender: Sender, frame_bytes: usize) -> Share {
+    pub(super) fn reservation(&self, sender: Sender, frame_bytes: usize) -> Reservation {
         let pool = match sender {
             Sender::Node => &self.nodes,
-            Sender::Client if frame_bytes <= ORDINARY_BYTES => &self.ordinary,
-            Sender::Client | Sender::NotLoggedIn => &self.others,
+            Sender::Client if frame_bytes <= REGULAR_FRAME_BYTES => &self.regular,
+            Sender::Client | Sender::Unauthenticated => &self.untrusted,
         };
-        Share { pool: Arc::clone(pool), bytes: 0, taken: None, excess: None, waiting: None }
+        Reservation {
+            pool: Arc::clone(pool),
+            bytes: 0,
+            permit_held: None,
+            excess: None,
+            waiting: None,
+        }
     }
 }
 
@@ -71,22 +77,22 @@ enum Grant {
 }
 
 /// One frame's reservation, released on drop.
-pub(super) struct Share {
+pub(super) struct Reservation {
     pool: Arc<Pool>,
     bytes: usize,
-    taken: Option<OwnedSemaphorePermit>,
+    permit_held: Option<OwnedSemaphorePermit>,
     excess: Option<OwnedSemaphorePermit>,
     waiting: Option<Pin<Box<dyn Future<Output = Option<Grant>> + Send>>>,
 }
 
-impl Share {
+impl Reservation {
     /// Reserves `capacity` bytes. Must be polled with the same value until ready.
-    pub(super) fn poll_cover(&mut self, cx: &mut Context<'_>, capacity: usize) -> Poll<()> {
+    pub(super) fn poll_reserve(&mut self, cx: &mut Context<'_>, capacity: usize) -> Poll<()> {
         let more = capacity.saturating_sub(self.bytes);
         if more > 0 && self.excess.is_none() {
-            match (ready!(self.poll_grant(cx, more)), &mut self.taken) {
-                (Some(Grant::Bytes(permit)), Some(taken)) => taken.merge(permit),
-                (Some(Grant::Bytes(permit)), None) => self.taken = Some(permit),
+            match (ready!(self.poll_grant(cx, more)), &mut self.permit_held) {
+                (Some(Grant::Bytes(permit)), Some(permit_held)) => permit_held.merge(permit),
+                (Some(Grant::Bytes(permit)), None) => self.permit_held = Some(permit),
                 (Some(Grant::Excess(permit)), _) => self.excess = Some(permit),
                 // The semaphores are never closed.
                 (None, _) => {}
@@ -121,12 +127,12 @@ impl Share {
     }
 
     /// Whether the pool is exhausted, so that others may be waiting for this share.
-    pub(super) fn is_needed(&self) -> bool {
+    pub(super) fn is_contended(&self) -> bool {
         self.pool.excess.available_permits() == 0
     }
 }
 
-impl Drop for Share {
+impl Drop for Reservation {
     fn drop(&mut self) {
         self.pool.metrics.receiving_bytes.dec_by(self.bytes as i64);
     }
@@ -138,24 +144,27 @@ mod tests {
 
     use super::*;
 
-    fn covers(share: &mut Share, capacity: usize) -> bool {
-        share.poll_cover(&mut Context::from_waker(Waker::noop()), capacity).is_ready()
+    fn reserves(reservation: &mut Reservation, capacity: usize) -> bool {
+        reservation.poll_reserve(&mut Context::from_waker(Waker::noop()), capacity).is_ready()
     }
 
     #[test]
     fn exhausted_pool_admits_one_frame_at_a_time() {
         let metrics = ConnectionMetrics::default();
         let budget = Budget::new(200, &metrics);
-        let [mut a, mut b, mut c] = [(); 3].map(|()| budget.share(Sender::Client, 1_000));
-        assert!(covers(&mut a, 50) && covers(&mut b, 50) && !a.is_needed());
-        assert!(covers(&mut a, 1_000) && b.is_needed());
-        assert!(!covers(&mut b, 1_000) && !covers(&mut c, 10));
-        for sender in [Sender::Node, Sender::NotLoggedIn] {
-            assert!(covers(&mut budget.share(sender, 1_000), 1_000), "the pools are separate");
+        let [mut a, mut b, mut c] = [(); 3].map(|()| budget.reservation(Sender::Client, 1_000));
+        assert!(reserves(&mut a, 50) && reserves(&mut b, 50) && !a.is_contended());
+        assert!(reserves(&mut a, 1_000) && b.is_contended());
+        assert!(!reserves(&mut b, 1_000) && !reserves(&mut c, 10));
+        for sender in [Sender::Node, Sender::Unauthenticated] {
+            assert!(
+                reserves(&mut budget.reservation(sender, 1_000), 1_000),
+                "the pools are separate"
+            );
         }
         assert_eq!(metrics.receiving_bytes.get(), 1_050);
         drop(a);
-        assert!(covers(&mut b, 1_000) && covers(&mut c, 10));
+        assert!(reserves(&mut b, 1_000) && reserves(&mut c, 10));
         drop((b, c));
         assert_eq!(metrics.receiving_bytes.get(), 0);
     }

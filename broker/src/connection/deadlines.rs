@@ -6,15 +6,15 @@ use tokio::time::Instant;
 
 use crate::session::CloseReason;
 
-/// A partial request must complete or grow by this much within [`STALLED_FRAME`].
+/// A partial request must complete or grow by this much within [`FRAME_TIMEOUT`].
 const FRAME_STEP_BYTES: usize = 64 * 1024;
-const STALLED_FRAME: Duration = Duration::from_secs(30);
+const FRAME_TIMEOUT: Duration = Duration::from_secs(30);
 /// The stall timeout while other requests need the memory.
-const STALLED_NEEDED_FRAME: Duration = Duration::from_secs(5);
+const CONTENDED_FRAME_TIMEOUT: Duration = Duration::from_secs(5);
 /// Timeout for unread responses, even if the idle timeout is disabled.
-const LONGEST_UNREAD: Duration = Duration::from_secs(600);
+const MAX_UNREAD_TIME: Duration = Duration::from_secs(600);
 /// The check interval when no deadline is set.
-const FAR: Duration = Duration::from_secs(3_600);
+const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(3_600);
 
 /// The events that a connection is waiting for.
 #[derive(Debug, Clone, Copy, Default)]
@@ -22,7 +22,7 @@ pub(super) struct Waits {
     /// For the rest of a request, which it is ready to read.
     pub(super) for_frame: bool,
     /// Whether other requests need the partial frame's memory.
-    pub(super) is_memory_needed: bool,
+    pub(super) is_memory_contended: bool,
     /// For the client to read.
     pub(super) for_reader: bool,
     /// For this broker: a reply, memory, or the end of a pause.
@@ -35,7 +35,7 @@ pub(super) struct Deadlines {
     /// Also applies to unread responses, since a consumer may be busy between polls.
     max_idle: Duration,
     /// `None` once the client has authenticated.
-    pub(super) log_in_by: Option<Instant>,
+    pub(super) authentication_deadline: Option<Instant>,
     idle_since: Option<Instant>,
     frame_since: Option<Instant>,
     /// Read since `frame_since`.
@@ -44,9 +44,16 @@ pub(super) struct Deadlines {
 }
 
 impl Deadlines {
-    pub(super) fn new(max_idle: Duration, log_in_by: Option<Instant>) -> Self {
+    pub(super) fn new(max_idle: Duration, authentication_deadline: Option<Instant>) -> Self {
         let (idle_since, frame_since, unread_since) = (None, None, None);
-        Self { max_idle, log_in_by, idle_since, frame_since, frame_bytes: 0, unread_since }
+        Self {
+            max_idle,
+            authentication_deadline,
+            idle_since,
+            frame_since,
+            frame_bytes: 0,
+            unread_since,
+        }
     }
 
     pub(super) fn read(&mut self, bytes: usize) {
@@ -67,27 +74,29 @@ impl Deadlines {
 
     /// Returns the time of the next check, or the reason to close the connection.
     pub(super) fn check(&mut self, now: Instant, waits: Waits) -> Result<Instant, CloseReason> {
-        let since = |since: &mut Option<Instant>, holds: bool| {
-            *since = holds.then(|| since.unwrap_or(now));
+        let since = |since: &mut Option<Instant>, is_waiting: bool| {
+            *since = is_waiting.then(|| since.unwrap_or(now));
             *since
         };
-        let frame_limit = if waits.is_memory_needed { STALLED_NEEDED_FRAME } else { STALLED_FRAME };
+        let frame_limit =
+            if waits.is_memory_contended { CONTENDED_FRAME_TIMEOUT } else { FRAME_TIMEOUT };
         let frame = since(&mut self.frame_since, waits.for_frame);
         let reader = since(&mut self.unread_since, waits.for_reader);
         let idle = since(&mut self.idle_since, !waits.for_broker);
         // Others may come to need a frame's memory.
-        let mut next = now + if waits.for_frame { STALLED_NEEDED_FRAME } else { FAR };
-        let mut is_over = |end: Option<Instant>| {
+        let mut next =
+            now + if waits.for_frame { CONTENDED_FRAME_TIMEOUT } else { IDLE_CHECK_INTERVAL };
+        let mut is_done = |end: Option<Instant>| {
             next = end.map_or(next, |end| next.min(end));
             end.is_some_and(|end| end <= now)
         };
-        if is_over(self.log_in_by) {
-            Err(CloseReason::NoLogin)
-        } else if is_over(frame.map(|since| since + frame_limit)) {
+        if is_done(self.authentication_deadline) {
+            Err(CloseReason::AuthenticationTimeout)
+        } else if is_done(frame.map(|since| since + frame_limit)) {
             Err(CloseReason::StalledFrame)
-        } else if is_over(reader.map(|since| since + self.max_idle.min(LONGEST_UNREAD))) {
+        } else if is_done(reader.map(|since| since + self.max_idle.min(MAX_UNREAD_TIME))) {
             Err(CloseReason::SlowReader)
-        } else if is_over(idle.and_then(|since| since.checked_add(self.max_idle))) {
+        } else if is_done(idle.and_then(|since| since.checked_add(self.max_idle))) {
             Err(CloseReason::Idle)
         } else {
             Ok(next)
@@ -110,20 +119,20 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_ends_when_its_client_makes_no_progress() {
+    fn closes_connection_when_client_makes_no_progress() {
         use CloseReason::{Idle, SlowReader, StalledFrame};
         let nothing = Waits::default();
         assert!(matches!(end(nothing, |_| ()), Some((600, Idle))));
         assert!(end(Waits { for_broker: true, ..nothing }, |_| ()).is_none());
 
         let frame = Waits { for_frame: true, ..nothing };
-        assert!(matches!(end(frame, |of| of.read(1)), Some((30, StalledFrame))));
-        let needed = Waits { is_memory_needed: true, ..frame };
+        assert!(matches!(end(frame, |deadlines| deadlines.read(1)), Some((30, StalledFrame))));
+        let needed = Waits { is_memory_contended: true, ..frame };
         assert!(matches!(end(needed, |_| ()), Some((5, StalledFrame))));
-        assert!(end(needed, |of| of.read(20_000)).is_none());
+        assert!(end(needed, |deadlines| deadlines.read(20_000)).is_none());
 
         let reader = Waits { for_reader: true, ..nothing };
-        assert!(matches!(end(reader, |of| of.read(1)), Some((600, SlowReader))));
+        assert!(matches!(end(reader, |deadlines| deadlines.read(1)), Some((600, SlowReader))));
         assert!(end(reader, Deadlines::wrote).is_none());
     }
 }

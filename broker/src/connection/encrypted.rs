@@ -1,6 +1,6 @@
 //! Writes segments through TLS.
 //!
-//! Up to [`PIECE_BYTES`] are passed to rustls together, across segments, giving full TLS records
+//! Up to [`CHUNK_BYTES`] are passed to rustls together, across segments, giving full TLS records
 //! and one system call. File ranges use a thread-local buffer, so a connection holds only unsent
 //! TLS records.
 
@@ -19,14 +19,14 @@ use super::output::MAX_SLICES;
 
 /// The capacity of an empty encrypted [`Stream`]. A cold read of this size blocks less than a
 /// `sendfile`.
-const PIECE_BYTES: usize = 128 * 1024;
+const CHUNK_BYTES: usize = 128 * 1024;
 /// Padding at the front of the buffer. rustls copies to five bytes past a page boundary, and AMD
 /// processors copy twenty times slower when the destination's page offset is just past the source's
 /// (glibc bug 30994).
-const SKIPPED_BYTES: usize = 2048;
+const PADDING_BYTES: usize = 2048;
 
 thread_local! {
-    static FROM_FILES: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
+    static FILE_BUFFER: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 
 /// Writes a chunk from the front of `segments` and returns its length. The caller must flush the
@@ -38,13 +38,13 @@ pub(super) fn poll_write(
 ) -> Poll<io::Result<usize>> {
     // Flush first, since data that the stream rejects would have to be read again.
     ready!(Pin::new(&mut *stream).poll_flush(cx))?;
-    FROM_FILES.with_borrow_mut(|buffer| {
-        buffer.resize(SKIPPED_BYTES + PIECE_BYTES, 0);
-        let (mut free, mut left) = (&mut buffer[SKIPPED_BYTES..], PIECE_BYTES);
+    FILE_BUFFER.with_borrow_mut(|buffer| {
+        buffer.resize(PADDING_BYTES + CHUNK_BYTES, 0);
+        let (mut free, mut remaining) = (&mut buffer[PADDING_BYTES..], CHUNK_BYTES);
         let mut slices = [IoSlice::new(&[]); MAX_SLICES];
         let mut count = 0;
         for (slice, segment) in slices.iter_mut().zip(segments) {
-            let len = segment.len().min(left);
+            let len = segment.len().min(remaining);
             *slice = match segment {
                 Segment::Bytes(bytes) => IoSlice::new(&bytes[..len]),
                 Segment::File(range) => {
@@ -54,8 +54,8 @@ pub(super) fn poll_write(
                     IoSlice::new(read)
                 }
             };
-            (count, left) = (count + 1, left - len);
-            if left == 0 {
+            (count, remaining) = (count + 1, remaining - len);
+            if remaining == 0 {
                 break;
             }
         }

@@ -31,7 +31,7 @@ pub(crate) struct Frames {
     buffer: BytesMut,
     pub(super) max_frame_bytes: usize,
     /// The typical size of recent reads.
-    usual_read: usize,
+    typical_read: usize,
     largest_frame: usize,
     /// Something was read since [`Frames::release`], so an empty buffer is kept.
     is_busy: bool,
@@ -42,7 +42,7 @@ impl Frames {
         Self {
             buffer: BytesMut::new(),
             max_frame_bytes,
-            usual_read: 0,
+            typical_read: 0,
             largest_frame: 0,
             is_busy: false,
         }
@@ -60,7 +60,7 @@ impl Frames {
         if len > MAX_READ_BYTES {
             // Copy the trailing bytes so they do not pin the frame's memory. Keep the next read
             // small, as it is copied too.
-            (self.buffer, self.usual_read) = (BytesMut::from(&self.buffer[..]), 0);
+            (self.buffer, self.typical_read) = (BytesMut::from(&self.buffer[..]), 0);
         }
         Ok(Some(frame))
     }
@@ -87,9 +87,9 @@ impl Frames {
     }
 
     /// The size of the buffer for the next read; more than [`Frames::buffered`].
-    pub(crate) fn wanted_capacity(&self) -> usize {
+    pub(crate) fn next_capacity(&self) -> usize {
         let (len, capacity) = (self.buffer.len(), self.buffer.capacity());
-        let read = (2 * self.usual_read).clamp(MIN_READ_BYTES, MAX_READ_BYTES);
+        let read = (2 * self.typical_read).clamp(MIN_READ_BYTES, MAX_READ_BYTES);
         let Some(total) = self.unfinished() else {
             return if capacity - len >= read / 2 { capacity } else { len + read };
         };
@@ -122,7 +122,7 @@ impl Frames {
         let read = tokio_util::io::poll_read_buf(Pin::new(stream), cx, &mut self.buffer);
         match read {
             Poll::Ready(Ok(count)) => {
-                (self.usual_read, self.is_busy) = (count.max(self.usual_read / 2), true);
+                (self.typical_read, self.is_busy) = (count.max(self.typical_read / 2), true);
             }
             Poll::Pending if !self.is_busy => self.release(),
             _ => {}

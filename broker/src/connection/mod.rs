@@ -27,7 +27,7 @@
 //! | [`pipeline`] | commits the requests of a saturated producer in groups |
 //! | [`output`], [`encrypted`] | writes segments: by `sendmsg` and `sendfile`, or through TLS |
 //! | [`deadlines`] | client timeouts |
-//! | [`newcomers`] | limits the number of unauthenticated connections |
+//! | [`unauthenticated`] | limits the number of unauthenticated connections |
 //!
 //! Invariants: responses are sent in request order. An idle connection has no buffer. A client's
 //! requests and unread responses use bounded memory for a bounded time. A bad frame closes only its
@@ -38,12 +38,12 @@ mod deadlines;
 mod encrypted;
 mod frames;
 mod input;
-pub(crate) mod newcomers;
 mod output;
 mod pipeline;
 mod replies;
 mod reply;
 mod task;
+pub(crate) mod unauthenticated;
 
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
@@ -67,13 +67,13 @@ pub(crate) struct Limits {
     /// Longest request frame in bytes (`socket.request.max.bytes`).
     pub(crate) max_frame_bytes: usize,
     /// The frame limit before authentication (`sasl.server.max.receive.size`).
-    pub(crate) max_login_frame_bytes: usize,
+    pub(crate) max_sasl_frame_bytes: usize,
     /// A connection without traffic for this long is closed (`connections.max.idle.ms`).
     pub(crate) max_idle: Duration,
     /// Shared by all connections of the broker.
     pub(crate) budget: Arc<Budget>,
     /// Other nodes connect to this listener.
-    pub(crate) is_among_nodes: bool,
+    pub(crate) is_inter_node: bool,
 }
 
 impl<S: Service> Connection<'_, S> {

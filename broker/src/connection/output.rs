@@ -22,7 +22,7 @@ pub(super) const MAX_SLICES: usize = 64;
 const MAX_SENDFILE_BYTES: usize = 1024 * 1024;
 
 /// Queue capacity retained while there is nothing to write.
-const KEPT_SEGMENTS: usize = 16;
+const RETAINED_SEGMENTS: usize = 16;
 
 /// The queue of outgoing segments.
 #[derive(Debug, Default)]
@@ -66,12 +66,12 @@ impl Output {
             if written == 0 {
                 // The length prefix includes these bytes, so the client would lose framing without
                 // them.
-                let why = "the log file ends before the range, or the connection takes no more";
-                return Poll::Ready(Err(io::Error::new(ErrorKind::UnexpectedEof, why)));
+                let reason = "the log file ends before the range, or the connection takes no more";
+                return Poll::Ready(Err(io::Error::new(ErrorKind::UnexpectedEof, reason)));
             }
             self.advance(written);
         }
-        self.segments.shrink_to(KEPT_SEGMENTS);
+        self.segments.shrink_to(RETAINED_SEGMENTS);
         if self.needs_flush {
             ready!(Pin::new(stream).poll_flush(cx))?;
             self.needs_flush = false;

@@ -129,7 +129,7 @@ impl Replies {
     }
 
     /// Returns whether any reply other than a long poll is outstanding.
-    pub(super) fn has_more_than_a_long_poll(&self) -> bool {
+    pub(super) fn has_pending_except_long_poll(&self) -> bool {
         let is_exclusive = |reply: &Pending| matches!(reply, Pending::Exclusive(_));
         !self.output.is_empty() || !self.pending.iter().all(is_exclusive)
     }

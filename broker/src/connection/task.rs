@@ -13,13 +13,13 @@ use transport::Stream;
 use super::budget::Sender;
 use super::deadlines::{Deadlines, Waits};
 use super::input::Input;
-use super::newcomers::Newcomer;
 use super::replies::Replies;
+use super::unauthenticated::UnauthenticatedGuard;
 use super::{Limits, Service};
 use crate::session::{CloseReason, Session};
 
 /// How long an idle connection keeps its empty buffer.
-const KEEPS_BUFFER: Duration = Duration::from_secs(1);
+const BUFFER_RETENTION: Duration = Duration::from_secs(1);
 
 pub(crate) struct Connection<'a, S> {
     stream: Stream,
@@ -30,39 +30,40 @@ pub(crate) struct Connection<'a, S> {
     replies: Replies,
     deadlines: Deadlines,
     /// Held until the client authenticates.
-    newcomer: Option<Newcomer>,
+    unauthenticated: Option<UnauthenticatedGuard>,
     paused_until: Option<Instant>,
-    keeps_buffer_until: Option<Instant>,
-    is_ended_by_client: bool,
+    retain_buffer_until: Option<Instant>,
+    is_client_closed: bool,
     /// Why no further request is handled.
     closing: Option<CloseReason>,
 }
 
 impl<'a, S: Service> Connection<'a, S> {
-    /// Creates a connection. The client must authenticate by `newcomer`'s deadline, which releases
+    /// Creates a connection. The client must authenticate by `unauthenticated`'s deadline, which releases
     /// it.
     pub(crate) fn new(
         (stream, session): (Stream, Session),
-        newcomer: Option<Newcomer>,
+        unauthenticated: Option<UnauthenticatedGuard>,
         service: &'a Arc<S>,
         limits: &'a Limits,
     ) -> Self {
-        let log_in_by = newcomer.as_ref().map(|newcomer| newcomer.deadline);
+        let authentication_deadline =
+            unauthenticated.as_ref().map(|unauthenticated| unauthenticated.deadline);
         let mut connection = Self {
             stream,
             session,
             service,
             limits,
-            input: Input::new(limits.max_frame_bytes.min(limits.max_login_frame_bytes)),
+            input: Input::new(limits.max_frame_bytes.min(limits.max_sasl_frame_bytes)),
             replies: Replies::default(),
-            deadlines: Deadlines::new(limits.max_idle, log_in_by),
-            newcomer,
+            deadlines: Deadlines::new(limits.max_idle, authentication_deadline),
+            unauthenticated,
             paused_until: None,
-            keeps_buffer_until: None,
-            is_ended_by_client: false,
+            retain_buffer_until: None,
+            is_client_closed: false,
             closing: None,
         };
-        connection.follow_session();
+        connection.apply_session_changes();
         connection
     }
 
@@ -77,8 +78,8 @@ impl<'a, S: Service> Connection<'a, S> {
             if self.replies.output.unwritten() < unwritten {
                 self.deadlines.wrote();
             }
-            self.follow_session();
-            if !self.is_held() && self.input.frames.has_next() {
+            self.apply_session_changes();
+            if !self.is_blocked() && self.input.frames.has_next() {
                 continue;
             }
             if let Some(reason) = self.end() {
@@ -92,22 +93,22 @@ impl<'a, S: Service> Connection<'a, S> {
 
     /// Handles every complete frame that may be handled now.
     fn poll_frames(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), CloseReason>> {
-        while !self.is_held() && self.input.frames.has_next() {
+        while !self.is_blocked() && self.input.frames.has_next() {
             // Yield, so that a busy client cannot monopolize a worker.
             ready!(coop::poll_proceed(cx)).made_progress();
             let Some(frame) = self.input.frames.next()? else { break };
             self.deadlines.frame_ended();
             self.replies.push(self.service.call(&mut self.session, frame))?;
-            self.follow_session();
+            self.apply_session_changes();
         }
         Poll::Ready(Ok(()))
     }
 
     /// Applies session changes made by handlers.
-    fn follow_session(&mut self) {
-        if self.session.is_logged_in() {
+    fn apply_session_changes(&mut self) {
+        if self.session.is_authenticated() {
             self.input.frames.max_frame_bytes = self.limits.max_frame_bytes;
-            (self.newcomer, self.deadlines.log_in_by) = (None, None);
+            (self.unauthenticated, self.deadlines.authentication_deadline) = (None, None);
         }
         if let Some(reason) = self.session.take_closing() {
             self.close(reason);
@@ -123,49 +124,49 @@ impl<'a, S: Service> Connection<'a, S> {
     }
 
     /// True while no further request may be handled.
-    fn is_held(&self) -> bool {
+    fn is_blocked(&self) -> bool {
         self.closing.is_some() || self.paused_until.is_some() || self.replies.is_full()
     }
 
     /// Why the connection ends now, if it does.
     fn end(&mut self) -> Option<CloseReason> {
         let replies = &self.replies;
-        let is_over = match &self.closing {
+        let is_done = match &self.closing {
             // Acknowledge appended batches before closing: the producer would retry, and a
             // restarted broker remembers only its last batch. Long polls are cancelled.
             Some(CloseReason::Shutdown) => {
-                !self.session.is_logged_in() || !replies.has_more_than_a_long_poll()
+                !self.session.is_authenticated() || !replies.has_pending_except_long_poll()
             }
             Some(_) => !replies.has_pending() && replies.output.is_empty(),
             // Drop a disconnected client's long poll, but handle the requests it sent while paused.
             None => {
-                self.is_ended_by_client
-                    && !replies.has_more_than_a_long_poll()
+                self.is_client_closed
+                    && !replies.has_pending_except_long_poll()
                     && (replies.has_pending() || !self.input.frames.has_next())
             }
         };
-        is_over.then(|| self.closing.take().unwrap_or(CloseReason::ByClient))
+        is_done.then(|| self.closing.take().unwrap_or(CloseReason::ClientClosed))
     }
 
     fn poll_read(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), CloseReason>> {
-        if self.is_ended_by_client || self.closing.is_some() {
+        if self.is_client_closed || self.closing.is_some() {
             return Poll::Pending;
         }
-        let is_held = self.is_held();
-        let read = self.input.poll_read(cx, &mut self.stream, is_held, |frame_bytes| {
+        let is_blocked = self.is_blocked();
+        let read = self.input.poll_read(cx, &mut self.stream, is_blocked, |frame_bytes| {
             let ip = self.session.identity().peer.ip().to_canonical();
-            let sender = if !self.session.is_logged_in() {
-                Sender::NotLoggedIn
-            } else if self.limits.is_among_nodes && self.service.is_node(ip) {
+            let sender = if !self.session.is_authenticated() {
+                Sender::Unauthenticated
+            } else if self.limits.is_inter_node && self.service.is_node(ip) {
                 Sender::Node
             } else {
                 Sender::Client
             };
-            self.limits.budget.share(sender, frame_bytes)
+            self.limits.budget.reservation(sender, frame_bytes)
         });
         match ready!(read)? {
             0 => {
-                self.is_ended_by_client = true;
+                self.is_client_closed = true;
                 self.input.stop();
             }
             bytes => self.deadlines.read(bytes),
@@ -177,18 +178,18 @@ impl<'a, S: Service> Connection<'a, S> {
         let is_paused = self.paused_until.is_some();
         let waits = Waits {
             for_frame: self.input.waits_for_client(),
-            is_memory_needed: self.input.is_memory_needed(),
+            is_memory_contended: self.input.is_memory_contended(),
             for_reader: !self.replies.output.is_empty(),
             for_broker: is_paused || self.replies.has_pending() || self.input.waits_for_memory(),
         };
         let now = Instant::now();
         let next = self.deadlines.check(now, waits)?;
-        if self.keeps_buffer_until.take_if(|until| *until <= now).is_some() {
+        if self.retain_buffer_until.take_if(|until| *until <= now).is_some() {
             self.input.frames.release();
         } else if self.input.frames.is_busy() {
-            self.keeps_buffer_until.get_or_insert(now + KEEPS_BUFFER);
+            self.retain_buffer_until.get_or_insert(now + BUFFER_RETENTION);
         }
-        let timers = [self.paused_until, self.keeps_buffer_until, self.replies.delayed_until];
+        let timers = [self.paused_until, self.retain_buffer_until, self.replies.delayed_until];
         Ok(timers.into_iter().flatten().fold(next, Ord::min))
     }
 

@@ -21,7 +21,7 @@ mod limits;
 
 /// Answers by the first byte of a frame; see [`Service::call`] below.
 #[derive(Default)]
-struct Script {
+struct ScriptedService {
     gate: Arc<Notify>,
     calls: Arc<AtomicUsize>,
     file: Option<Arc<std::fs::File>>,
@@ -33,7 +33,7 @@ fn framed(text: &[u8]) -> Vec<Segment> {
     vec![Segment::Bytes(Bytes::from(frame))]
 }
 
-impl Service for Script {
+impl Service for ScriptedService {
     fn call(self: &Arc<Self>, session: &mut Session, frame: Bytes) -> Reply {
         self.calls.fetch_add(1, Ordering::Relaxed);
         let waits = |frame: Bytes| -> reply::ReplyFuture {
@@ -62,7 +62,7 @@ impl Service for Script {
                 Reply::Now(segments)
             }
             Some(b'i') => {
-                *session = Session::new(Identity::this_node(session.identity().peer));
+                *session = Session::new(Identity::internal(session.identity().peer));
                 Reply::Now(framed(&frame))
             }
             Some(b'c') => {
@@ -74,7 +74,7 @@ impl Service for Script {
                 session.identity().pause.extend_to(tokio::time::Instant::now() + pause);
                 Reply::Now(framed(&frame))
             }
-            Some(b'!') => Reply::Close(CloseReason::NotServed { api_key: 1, api_version: 1 }),
+            Some(b'!') => Reply::Close(CloseReason::UnsupportedApi { api_key: 1, api_version: 1 }),
             _ => Reply::Now(framed(&frame)),
         }
     }
@@ -83,21 +83,21 @@ impl Service for Script {
 fn limits() -> Limits {
     Limits {
         max_frame_bytes: 1024,
-        max_login_frame_bytes: 16,
+        max_sasl_frame_bytes: 16,
         max_idle: Duration::from_secs(600),
         budget: Arc::new(Budget::new(usize::MAX, &ConnectionMetrics::default())),
-        is_among_nodes: false,
+        is_inter_node: false,
     }
 }
 
 /// Returns the client socket and a task that yields the server's close reason.
-async fn connect(script: Script) -> (TcpStream, JoinHandle<CloseReason>) {
+async fn connect(script: ScriptedService) -> (TcpStream, JoinHandle<CloseReason>) {
     connect_with(script, limits(), SecurityProtocol::Plaintext, CancellationToken::new()).await
 }
 
 /// The server side times out after a minute, so that no test hangs.
 async fn connect_with(
-    script: Script,
+    script: ScriptedService,
     limits: Limits,
     protocol: SecurityProtocol,
     close: CancellationToken,
@@ -128,7 +128,7 @@ async fn receive(client: &mut TcpStream) -> Vec<u8> {
 
 #[tokio::test]
 async fn replies_preserve_request_order() {
-    let script = Script::default();
+    let script = ScriptedService::default();
     let gate = Arc::clone(&script.gate);
     let (mut client, _server) = connect(script).await;
     for text in [&b"later"[..], b"0 no answer", b"now", b"xclusive", b"end"] {
@@ -145,7 +145,7 @@ async fn replies_preserve_request_order() {
 /// A partition that cannot commit must not block later requests to other partitions.
 #[tokio::test]
 async fn delayed_request_starts_behind_stalled_ones() {
-    let script = Script::default();
+    let script = ScriptedService::default();
     let calls = Arc::clone(&script.calls);
     let (mut client, _server) = connect(script).await;
     let requests = ["l1", "l2", "l3", "l4", "l5", "opens the gate"];
@@ -161,12 +161,12 @@ async fn delayed_request_starts_behind_stalled_ones() {
 }
 
 #[tokio::test]
-async fn a_file_range_arrives_whole() {
+async fn sends_complete_file_range() {
     let mut file = tempfile::tempfile().expect("file");
     let content: Vec<u8> = (0..3_000_000_u32).map(|i| i as u8).collect();
     file.write_all(&content).expect("write");
     let (mut client, _server) =
-        connect(Script { file: Some(Arc::new(file)), ..Default::default() }).await;
+        connect(ScriptedService { file: Some(Arc::new(file)), ..Default::default() }).await;
     send(&mut client, b"file").await;
     send(&mut client, b"after").await;
     assert!(receive(&mut client).await == content);
@@ -174,8 +174,8 @@ async fn a_file_range_arrives_whole() {
 }
 
 #[tokio::test]
-async fn a_frame_above_the_limit_closes_the_connection_after_earlier_answers() {
-    let (mut client, server) = connect(Script::default()).await;
+async fn oversized_frame_closes_connection_after_earlier_responses() {
+    let (mut client, server) = connect(ScriptedService::default()).await;
     send(&mut client, b"good").await;
     assert_eq!(receive(&mut client).await, b"good");
     client.write_u32(1025).await.expect("write");
@@ -188,22 +188,22 @@ async fn a_frame_above_the_limit_closes_the_connection_after_earlier_answers() {
 
 #[tokio::test]
 async fn rejected_request_closes_connection() {
-    let (mut client, server) = connect(Script::default()).await;
+    let (mut client, server) = connect(ScriptedService::default()).await;
     send(&mut client, b"!").await;
-    assert!(matches!(server.await.expect("task"), CloseReason::NotServed { .. }));
+    assert!(matches!(server.await.expect("task"), CloseReason::UnsupportedApi { .. }));
 }
 
 #[tokio::test]
 async fn detects_disconnect_during_long_poll() {
-    let (mut client, server) = connect(Script::default()).await;
+    let (mut client, server) = connect(ScriptedService::default()).await;
     send(&mut client, b"x waits for ever").await;
     drop(client);
-    assert!(matches!(server.await.expect("task"), CloseReason::ByClient | CloseReason::Io(_)));
+    assert!(matches!(server.await.expect("task"), CloseReason::ClientClosed | CloseReason::Io(_)));
 }
 
 #[tokio::test]
 async fn shutdown_completes_pending_writes_and_cancels_long_polls() {
-    let script = Script::default();
+    let script = ScriptedService::default();
     let gate = Arc::clone(&script.gate);
     let shutdown = CancellationToken::new();
     let (mut client, server) =

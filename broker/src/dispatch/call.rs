@@ -9,7 +9,7 @@ use protocol::{ApiKey, DecodeError, Decoder, Message, Request};
 
 use super::table::Api;
 use crate::api::incremental_alter_configs;
-use crate::api::rules::{Access, Rule, Verdict};
+use crate::api::rules::{Access, Decision, Rule};
 use crate::connection::{Reply, encode};
 use crate::context::Broker;
 use crate::session::{CloseReason, Identity, RequestContext};
@@ -34,12 +34,12 @@ impl<'a> Call<'a> {
         let header = frame::decode_request_header(&mut decoder)?;
         match ApiKey::try_from(header.api_key) {
             Ok(key) => Ok(Self { broker, identity, key, header, decoder }),
-            Err(_) => Err(not_served(&header)),
+            Err(_) => Err(unsupported_api(&header)),
         }
     }
 
     pub(super) fn api(&self) -> Result<&'static Api, CloseReason> {
-        Api::of(self.key).ok_or_else(|| self.not_served())
+        Api::from_key(self.key).ok_or_else(|| self.unsupported_api())
     }
 
     /// Returns whether this node must handle the request although its API is usually forwarded.
@@ -58,17 +58,17 @@ impl<'a> Call<'a> {
         }
     }
 
-    pub(super) fn not_served(&self) -> CloseReason {
-        not_served(&self.header)
+    pub(super) fn unsupported_api(&self) -> CloseReason {
+        unsupported_api(&self.header)
     }
 
     pub(super) fn decode<R: Request>(&mut self) -> Result<R, CloseReason> {
         let version = self.header.api_version;
         if !R::VERSIONS.contains(&version) {
-            return Err(self.not_served());
+            return Err(self.unsupported_api());
         }
         R::decode(&mut self.decoder, version).map_err(|error| match error {
-            DecodeError::UnsupportedVersion { .. } => self.not_served(),
+            DecodeError::UnsupportedVersion { .. } => self.unsupported_api(),
             error => CloseReason::Malformed(error),
         })
     }
@@ -85,11 +85,12 @@ impl<'a> Call<'a> {
         let (key, version) = (self.key, self.header.api_version);
         let correlation_id = self.header.correlation_id;
         let ctx = self.context();
-        let verdict = Access::of(self.broker, &ctx, key).map(|access| rule(&access, &mut request));
-        let amendment = match verdict {
-            None | Some(Verdict::Serve) => None,
-            Some(Verdict::Amend(amend)) => Some((amend, Arc::clone(self.broker), ctx.clone())),
-            Some(Verdict::Refuse(response)) => {
+        let decision =
+            Access::for_request(self.broker, &ctx, key).map(|access| rule(&access, &mut request));
+        let amendment = match decision {
+            None | Some(Decision::Allow) => None,
+            Some(Decision::Amend(amend)) => Some((amend, Arc::clone(self.broker), ctx.clone())),
+            Some(Decision::Deny(response)) => {
                 return Ok(Reply::Now(encode(key, version, correlation_id, &response)?));
             }
         };
@@ -97,7 +98,7 @@ impl<'a> Call<'a> {
         Ok(Reply::Exclusive(Box::pin(async move {
             let mut response = future.await;
             if let Some((amend, broker, ctx)) = amendment
-                && let Some(access) = Access::of(&broker, &ctx, key)
+                && let Some(access) = Access::for_request(&broker, &ctx, key)
             {
                 amend(&access, &mut response);
             }
@@ -106,18 +107,18 @@ impl<'a> Call<'a> {
     }
 
     /// Authorizes the request and runs a hot path handler, passing it the results of denied topics.
-    pub(super) fn run_hot<R: Request, T>(
+    pub(super) fn run_inline<R: Request, T>(
         mut self,
         rule: impl FnOnce(&Access<'_>, &mut R) -> Vec<T>,
         handler: impl FnOnce(&Arc<Broker>, RequestContext, R, Vec<T>) -> Result<Reply, CloseReason>,
     ) -> Result<Reply, CloseReason> {
         let (mut request, ctx) = (self.decode::<R>()?, self.context());
-        let refused =
-            Access::of(self.broker, &ctx, self.key).map(|access| rule(&access, &mut request));
-        handler(self.broker, ctx, request, refused.unwrap_or_default())
+        let denied = Access::for_request(self.broker, &ctx, self.key)
+            .map(|access| rule(&access, &mut request));
+        handler(self.broker, ctx, request, denied.unwrap_or_default())
     }
 }
 
-fn not_served(header: &RequestHeader) -> CloseReason {
-    CloseReason::NotServed { api_key: header.api_key, api_version: header.api_version }
+fn unsupported_api(header: &RequestHeader) -> CloseReason {
+    CloseReason::UnsupportedApi { api_key: header.api_key, api_version: header.api_version }
 }

@@ -19,13 +19,13 @@ pub(crate) async fn handle(
     if !broker.cluster.quorum.leads() {
         return failed(ErrorCode::NOT_CONTROLLER);
     }
-    let client = match envelope::client_of(&request, &ctx.identity) {
+    let client = match envelope::client_identity(&request, &ctx.identity) {
         Ok(client) => Arc::new(client),
         Err(code) => return failed(code),
     };
-    match super::answer_forwarded(broker, &client, request.request_data).await {
+    match super::handle_forwarded(broker, &client, request.request_data).await {
         Ok(response_data) => EnvelopeResponse { response_data: Some(response_data), error_code: 0 },
-        Err(CloseReason::AclsNotKnown) => failed(ErrorCode::NOT_CONTROLLER),
+        Err(CloseReason::AclsNotLoaded) => failed(ErrorCode::NOT_CONTROLLER),
         Err(reason) => {
             tracing::warn!(peer = %ctx.identity.peer, "rejected a forwarded request: {reason}");
             failed(ErrorCode::INVALID_REQUEST)

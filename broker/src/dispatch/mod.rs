@@ -25,7 +25,9 @@ use call::Call;
 impl Service for Broker {
     fn call(self: &Arc<Self>, session: &mut Session, frame: Bytes) -> Reply {
         quotas::metered(&self.usage, session, frame, |session, frame| {
-            if let Some(reply) = crate::login::intercept(&self.authenticator, session, &frame) {
+            if let Some(reply) =
+                crate::authentication::intercept(&self.authenticator, session, &frame)
+            {
                 return reply;
             }
             receive(self, session, frame).unwrap_or_else(|reason| {
@@ -41,31 +43,31 @@ impl Service for Broker {
 }
 
 impl Loopback for Broker {
-    fn answer(
+    fn handle_frame(
         self: Arc<Self>,
         identity: &Arc<Identity>,
         frame: Bytes,
     ) -> BoxFuture<'_, Result<Vec<Segment>, CloseReason>> {
-        Box::pin(async move { answer_frame_here(&self, identity, frame).await })
+        Box::pin(async move { handle_frame_locally(&self, identity, frame).await })
     }
 }
 
 impl Gate for Broker {
     fn connection_limits(&self) -> ConnectionLimits {
-        ConnectionLimits::of(&self.configs, &self.image())
+        ConnectionLimits::from_configs(&self.configs, &self.image())
     }
 
     fn listener_limits(&self, listener: &str, initial: &ConnectionLimits) -> ConnectionLimits {
         initial.with_listener_overrides(listener, &self.configs, &self.image())
     }
 
-    fn connection_refusal(&self, ip: IpAddr) -> Option<std::time::Duration> {
-        quotas::connection_refusal(&self.usage, ip, || self.is_node(ip))
+    fn check_connection_quota(&self, ip: IpAddr) -> Option<std::time::Duration> {
+        quotas::check_connection_quota(&self.usage, ip, || self.is_node(ip))
     }
 
-    fn refused(&self) {
-        self.cluster.peers.look_up_nodes(self.cluster.node_id);
-        self.cluster.controllers.look_up_nodes(self.cluster.node_id);
+    fn on_connection_rejected(&self) {
+        self.cluster.peers.resolve_nodes(self.cluster.node_id);
+        self.cluster.controllers.resolve_nodes(self.cluster.node_id);
     }
 }
 
@@ -79,21 +81,22 @@ fn receive(
     let call = Call::read(broker, session.identity(), frame.clone())?;
     broker.metrics.request(call.key);
     let api = call.api()?;
-    if !api.is_served_to(broker, call.identity) {
-        return Err(call.not_served());
+    if !api.is_enabled_for(broker, call.identity) {
+        return Err(call.unsupported_api());
     }
     let forwards = api.is_forwarded() && !broker.cluster.quorum.leads() && !call.is_local();
-    let waits = !broker.lifecycle.is_serving() && !api.is_among_nodes();
+    let waits = !broker.lifecycle.is_serving() && !api.is_inter_node();
     if forwards && !call.key.versions().contains(&call.header.api_version) {
-        return Err(call.not_served());
+        return Err(call.unsupported_api());
     }
-    let is_undecided = api.needs_rights() && !broker.authorization.can_decide(call.identity);
-    let unconfirmed = if api.is_among_nodes() && !forwards {
+    let awaits_acls =
+        api.needs_authorization() && !broker.authorization.can_authorize(call.identity);
+    let unconfirmed = if api.is_inter_node() && !forwards {
         None
     } else {
-        crate::login::unconfirmed(&broker.authenticator, session)
+        crate::authentication::unconfirmed(&broker.authenticator, session)
     };
-    if !waits && !forwards && !is_undecided && unconfirmed.is_none() {
+    if !waits && !forwards && !awaits_acls && unconfirmed.is_none() {
         return api.handle(call);
     }
     let (broker, ctx) = (Arc::clone(broker), call.context());
@@ -107,20 +110,20 @@ fn receive(
         if forwards {
             return forward::forward(&broker.cluster, &ctx, frame).await;
         }
-        answer_frame_here(&broker, &ctx.identity, frame).await
+        handle_frame_locally(&broker, &ctx.identity, frame).await
     })))
 }
 
 /// Handles a frame locally, without forwarding.
-async fn answer_frame_here(
+async fn handle_frame_locally(
     broker: &Arc<Broker>,
     identity: &Arc<Identity>,
     frame: Bytes,
 ) -> Result<Vec<Segment>, CloseReason> {
     let call = Call::read(broker, identity, frame)?;
     let api = call.api()?;
-    if api.needs_rights() {
-        broker.authorization.wait_to_decide(identity).await?;
+    if api.needs_authorization() {
+        broker.authorization.wait_for_acls(identity).await?;
     }
     match api.handle(call)? {
         Reply::Now(segments) => Ok(segments),
@@ -131,19 +134,19 @@ async fn answer_frame_here(
 }
 
 /// Handles a forwarded request and returns the response without its length prefix.
-async fn answer_forwarded(
+async fn handle_forwarded(
     broker: &Arc<Broker>,
     identity: &Arc<Identity>,
     frame: Bytes,
 ) -> Result<Bytes, CloseReason> {
     let call = Call::read(broker, identity, frame.clone())?;
     if !call.api()?.is_forwarded() {
-        return Err(call.not_served());
+        return Err(call.unsupported_api());
     }
     // The sender retries. Waiting here would block all its forwarded requests.
-    if call.api()?.needs_rights() && !broker.authorization.can_decide(identity) {
-        return Err(CloseReason::AclsNotKnown);
+    if call.api()?.needs_authorization() && !broker.authorization.can_authorize(identity) {
+        return Err(CloseReason::AclsNotLoaded);
     }
-    let framed = frame::join(answer_frame_here(broker, identity, frame).await?)?;
+    let framed = frame::join(handle_frame_locally(broker, identity, frame).await?)?;
     Ok(framed.slice(frame::LENGTH_BYTES.min(framed.len())..))
 }

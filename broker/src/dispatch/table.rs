@@ -28,30 +28,30 @@ const BROKERS: u8 = 0;
 pub(super) struct Api {
     pub(super) key: ApiKey,
     flags: u8,
-    needs_rights: bool,
+    needs_authorization: bool,
     handler: fn(Call<'_>) -> Result<Reply, CloseReason>,
 }
 
 impl Api {
     /// The API of a request, if it is served at all.
-    pub(super) fn of(key: ApiKey) -> Option<&'static Api> {
+    pub(super) fn from_key(key: ApiKey) -> Option<&'static Api> {
         TABLE.iter().find(|api| api.key == key)
     }
 
     /// Returns the APIs that ApiVersions lists on a broker or a dedicated controller.
-    pub(super) fn offered(by_broker: bool) -> impl Iterator<Item = &'static Api> {
+    pub(super) fn advertised(by_broker: bool) -> impl Iterator<Item = &'static Api> {
         TABLE.iter().filter(move |api| api.has(if by_broker { CLIENTS } else { TOOLS }))
     }
 
     /// Returns whether the client's listener serves this API.
-    pub(super) fn is_served_to(&self, broker: &Broker, identity: &Identity) -> bool {
+    pub(super) fn is_enabled_for(&self, broker: &Broker, identity: &Identity) -> bool {
         if self.has(NODES) && !self.has(CLIENTS) {
             return broker.listeners.serves_quorum(&identity.listener);
         }
-        self.has(TOOLS | NODES) || broker.is_broker_to(identity)
+        self.has(TOOLS | NODES) || broker.acts_as_broker_for(identity)
     }
 
-    pub(super) fn is_among_nodes(&self) -> bool {
+    pub(super) fn is_inter_node(&self) -> bool {
         self.has(NODES)
     }
 
@@ -60,8 +60,8 @@ impl Api {
     }
 
     /// Returns whether the API requires authorization.
-    pub(super) fn needs_rights(&self) -> bool {
-        self.needs_rights
+    pub(super) fn needs_authorization(&self) -> bool {
+        self.needs_authorization
     }
 
     pub(super) fn handle(&self, call: Call<'_>) -> Result<Reply, CloseReason> {
@@ -75,7 +75,7 @@ impl Api {
 
 /// Rows `API, flags, (rule), (handler)`.
 ///
-/// A rule is `anybody`; or `cluster` and the operation on the cluster that a
+/// A rule is `unrestricted`; or `cluster` and the operation on the cluster that a
 /// [`rules::ClusterRequest`] needs; or a function of [`rules`].
 ///
 /// A handler is a function in [`api`], marked `async` if it may wait or `hot` if it returns a
@@ -84,9 +84,9 @@ impl Api {
 /// A handler with a list of services receives those fields of [`Broker`]; one without receives the
 /// broker.
 macro_rules! table {
-    (@needs anybody) => { false };
+    (@needs unrestricted) => { false };
     (@needs $($rule:tt)+) => { true };
-    (@rule anybody) => { |_, _| rules::Verdict::Serve };
+    (@rule unrestricted) => { |_, _| rules::Decision::Allow };
     (@rule cluster $operation:ident) => { |access, request| rules::on_cluster(access, Operation::$operation, request) };
     (@rule $module:ident::$function:ident) => { rules::$module::$function };
     (@handler ($($rule:tt)+) async $module:ident::$function:ident) => {
@@ -104,14 +104,14 @@ macro_rules! table {
         }
     };
     (@handler ($($rule:tt)+) hot $module:ident::$function:ident) => {
-        |call| call.run_hot(table!(@rule $($rule)+), $module::$function)
+        |call| call.run_inline(table!(@rule $($rule)+), $module::$function)
     };
-    (@handler (anybody) $function:path) => { $function };
+    (@handler (unrestricted) $function:path) => { $function };
     ($($key:ident, $flags:expr, ($($rule:tt)+), ($($handler:tt)+);)*) => {
         &[$(Api {
             key: ApiKey::$key,
             flags: $flags,
-            needs_rights: table!(@needs $($rule)+),
+            needs_authorization: table!(@needs $($rule)+),
             handler: table!(@handler ($($rule)+) $($handler)+),
         }),*]
     };
@@ -137,7 +137,7 @@ const TABLE: &[Api] = table! {
     StreamsGroupDescribe, CLIENTS, (group_listings::describe_streams), (async streams_group_describe::handle(groups));
     DescribeGroups, CLIENTS, (group_listings::describe), (async describe_groups::handle(groups));
     ListGroups, CLIENTS, (group_listings::list), (async list_groups::handle(groups));
-    ApiVersions, CLIENTS | TOOLS | NODES, (anybody), (api_versions);
+    ApiVersions, CLIENTS | TOOLS | NODES, (unrestricted), (api_versions);
     CreateTopics, CLIENTS | TOOLS | NODES | CONTROLLER, (topics::create), (async mutations::create_topics);
     DeleteTopics, CLIENTS | TOOLS | CONTROLLER, (topics::delete), (async mutations::delete_topics);
     DeleteRecords, CLIENTS, (partitions::delete_records), (async delete_records::handle);
@@ -151,7 +151,7 @@ const TABLE: &[Api] = table! {
     AlterConfigs, CLIENTS | TOOLS | CONTROLLER, (configs::alter), (async alter_configs::handle(cluster));
     CreatePartitions, CLIENTS | TOOLS | CONTROLLER, (topics::create_partitions), (async mutations::create_partitions);
     DeleteGroups, CLIENTS, (group_listings::delete), (async delete_groups::handle(groups));
-    IncrementalAlterConfigs, CLIENTS | TOOLS | CONTROLLER, (configs::alter_some), (async incremental_alter_configs::handle(cluster));
+    IncrementalAlterConfigs, CLIENTS | TOOLS | CONTROLLER, (configs::incremental_alter), (async incremental_alter_configs::handle(cluster));
     OffsetDelete, CLIENTS, (offsets::delete), (async offset_delete::handle(groups, image));
     DescribeClientQuotas, CLIENTS, (cluster DescribeConfigs), (async client_quotas::describe(image));
     AlterClientQuotas, CLIENTS | TOOLS | CONTROLLER, (cluster AlterConfigs), (async client_quotas::alter(cluster.controller));
@@ -175,13 +175,13 @@ const TABLE: &[Api] = table! {
     DescribeAcls, CLIENTS | TOOLS, (cluster Describe), (async describe_acls::handle(image, authorization));
     CreateAcls, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async create_acls::handle);
     DeleteAcls, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async delete_acls::handle);
-    SaslHandshake, CLIENTS | TOOLS | NODES, (anybody), (async sasl::handshake());
-    SaslAuthenticate, CLIENTS | TOOLS | NODES, (anybody), (async sasl::authenticate());
+    SaslHandshake, CLIENTS | TOOLS | NODES, (unrestricted), (async sasl::handshake());
+    SaslAuthenticate, CLIENTS | TOOLS | NODES, (unrestricted), (async sasl::authenticate());
     DescribeUserScramCredentials, CLIENTS, (cluster Describe), (async user_scram_credentials::describe(image));
     AlterUserScramCredentials, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async user_scram_credentials::alter(authenticator));
     CreateDelegationToken, CLIENTS | TOOLS | CONTROLLER, (tokens::create), (async create_delegation_token::handle(cluster, authenticator));
-    RenewDelegationToken, CLIENTS | TOOLS | CONTROLLER, (anybody), (async delegation_tokens::renew(cluster, authenticator));
-    ExpireDelegationToken, CLIENTS | TOOLS | CONTROLLER, (anybody), (async delegation_tokens::expire(cluster, authenticator));
+    RenewDelegationToken, CLIENTS | TOOLS | CONTROLLER, (unrestricted), (async delegation_tokens::renew(cluster, authenticator));
+    ExpireDelegationToken, CLIENTS | TOOLS | CONTROLLER, (unrestricted), (async delegation_tokens::expire(cluster, authenticator));
     DescribeDelegationToken, CLIENTS | TOOLS, (tokens::describe), (async describe_delegation_token::handle(image, authenticator));
     PartitionTraffic, BROKERS, (cluster ClusterAction), (async partition_traffic::handle(cluster, partitions));
     QuorumMessage, NODES, (cluster ClusterAction), (async quorum_message::handle(cluster, listeners));
@@ -196,12 +196,13 @@ const TABLE: &[Api] = table! {
 fn api_versions(mut call: Call<'_>) -> Result<Reply, CloseReason> {
     let request = match call.decode::<ApiVersionsRequest>() {
         Ok(request) => Some(request),
-        Err(CloseReason::NotServed { .. }) => None,
+        Err(CloseReason::UnsupportedApi { .. }) => None,
         Err(reason) => return Err(reason),
     };
-    let offered = Api::offered(call.broker.is_broker_to(call.identity)).map(|api| api.key);
+    let advertised =
+        Api::advertised(call.broker.acts_as_broker_for(call.identity)).map(|api| api.key);
     let (version, response) =
-        api_versions::handle(&call.broker.image(), offered, &call.context(), request);
+        api_versions::handle(&call.broker.image(), advertised, &call.context(), request);
     Ok(Reply::Now(frame::encode_response(
         call.key,
         version,
@@ -231,7 +232,7 @@ mod tests {
             ApiKey::ExpireDelegationToken,
         ];
         for api in TABLE {
-            assert_eq!(api.needs_rights, !open.contains(&api.key), "{:?}", api.key);
+            assert_eq!(api.needs_authorization, !open.contains(&api.key), "{:?}", api.key);
         }
     }
 

@@ -9,8 +9,8 @@ use protocol::ErrorCode;
 use protocol::messages::FetchRequest;
 
 use super::entries::State;
-use super::{FIRST_EPOCH, following};
-use crate::partition::{Reader, SessionNews};
+use super::{FIRST_EPOCH, next_id_or_epoch};
+use crate::partition::{Reader, SessionEvents};
 
 #[derive(Debug, Default)]
 pub(crate) struct Sessions {
@@ -23,7 +23,7 @@ pub(crate) struct Session {
     pub(crate) id: i32,
     /// The follower, its registration at session start and its last fetch time.
     reader: Mutex<Reader>,
-    pub(crate) news: Arc<SessionNews>,
+    pub(crate) events: Arc<SessionEvents>,
     pub(crate) state: Mutex<State>,
 }
 
@@ -31,7 +31,7 @@ pub(crate) struct Session {
 fn is_same(one: &Reader, other: &Reader) -> bool {
     let registration = |reader: &Reader| match reader {
         Reader::Follower { broker_epoch, registered, .. } => Some((*broker_epoch, *registered)),
-        Reader::Consumer { .. } | Reader::Own => None,
+        Reader::Consumer { .. } | Reader::Local => None,
     };
     follower(one) == follower(other) && registration(one) == registration(other)
 }
@@ -39,25 +39,26 @@ fn is_same(one: &Reader, other: &Reader) -> bool {
 fn follower(reader: &Reader) -> Option<i32> {
     match reader {
         Reader::Follower { id, .. } => Some(*id),
-        Reader::Consumer { .. } | Reader::Own => None,
+        Reader::Consumer { .. } | Reader::Local => None,
     }
 }
 
 fn last_fetch_ms(reader: &Reader) -> i64 {
     match reader {
         Reader::Follower { monotonic_ms, .. } => *monotonic_ms,
-        Reader::Consumer { .. } | Reader::Own => 0,
+        Reader::Consumer { .. } | Reader::Local => 0,
     }
 }
 
 /// Removes a superseded session and completes its waiting fetch, which would block the connection.
 fn replace(sessions: &mut HashMap<i32, Arc<Session>>, id: i32, reader: &Reader) {
     // The id may be from before a restart of this broker, and another follower's by now.
-    let is_own = |session: &Arc<Session>| follower(&session.reader.lock()) == follower(reader);
-    if sessions.get(&id).is_some_and(is_own)
+    let is_same_follower =
+        |session: &Arc<Session>| follower(&session.reader.lock()) == follower(reader);
+    if sessions.get(&id).is_some_and(is_same_follower)
         && let Some(session) = sessions.remove(&id)
     {
-        session.news.end();
+        session.events.end();
     }
 }
 
@@ -67,7 +68,7 @@ const MIN_SLOTS: usize = 1_000;
 impl Sessions {
     /// Looks up a request's session and advances its epoch. The LRU cache holds `slots`
     /// (`max.incremental.fetch.session.cache.slots`), but at least [`MIN_SLOTS`].
-    pub(crate) fn of(
+    pub(crate) fn get_or_create(
         &self,
         request: &FetchRequest,
         reader: Reader,
@@ -76,7 +77,7 @@ impl Sessions {
         let mut sessions = self.sessions.lock();
         if request.session_epoch == FIRST_EPOCH {
             replace(&mut sessions, request.session_id, &reader);
-            return Ok(self.begin(&mut sessions, reader, slots));
+            return Ok(self.create(&mut sessions, reader, slots));
         }
         let unknown = ErrorCode::FETCH_SESSION_ID_NOT_FOUND;
         let session = Arc::clone(sessions.get(&request.session_id).ok_or(unknown)?);
@@ -89,13 +90,13 @@ impl Sessions {
         if state.next_epoch != request.session_epoch {
             return Err(ErrorCode::INVALID_FETCH_SESSION_EPOCH);
         }
-        state.next_epoch = following(state.next_epoch);
+        state.next_epoch = next_id_or_epoch(state.next_epoch);
         drop(state);
         *session.reader.lock() = reader;
         Ok(session)
     }
 
-    fn begin(
+    fn create(
         &self,
         sessions: &mut HashMap<i32, Arc<Session>>,
         reader: Reader,
@@ -108,12 +109,12 @@ impl Sessions {
             }
         }
         // Ids are positive, and collisions are rare because the map is small.
-        let next = |last: i32| Some(following(last));
+        let next = |last: i32| Some(next_id_or_epoch(last));
         let last = self.last_id.fetch_update(Ordering::AcqRel, Ordering::Acquire, next);
         let session = Arc::new(Session {
-            id: following(last.unwrap_or_default()),
+            id: next_id_or_epoch(last.unwrap_or_default()),
             reader: Mutex::new(reader),
-            news: Arc::default(),
+            events: Arc::default(),
             state: Mutex::new(State::new()),
         });
         sessions.insert(session.id, Arc::clone(&session));

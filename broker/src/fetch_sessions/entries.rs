@@ -6,8 +6,8 @@ use std::sync::Arc;
 use protocol::messages::fetch_request::FetchPartition;
 use protocol::{ErrorCode, Uuid};
 
-use super::{FIRST_EPOCH, following};
-use crate::partition::{Partition, Reader, SessionNews, Watched, part};
+use super::{FIRST_EPOCH, next_id_or_epoch};
+use crate::partition::{Partition, Reader, SessionEvents, Subscription, read_request_for};
 
 pub(crate) type Key = (Uuid, i32);
 
@@ -18,31 +18,31 @@ pub(crate) struct State {
     pub(crate) slots: HashMap<Key, u32>,
     next_slot: u32,
     /// Slots skipped because the response was full. The next fetch reads them first.
-    pub(crate) left: Vec<u32>,
+    pub(crate) skipped: Vec<u32>,
 }
 
 #[derive(Debug)]
 pub(crate) struct Entry {
     pub(crate) topic_id: Uuid,
     pub(crate) partition: Arc<Partition>,
-    pub(crate) watched: Arc<Watched>,
-    pub(crate) wanted: FetchPartition,
+    pub(crate) subscription: Arc<Subscription>,
+    pub(crate) request: FetchPartition,
     /// The high watermark and log start offset last sent.
-    pub(crate) told: Option<(i64, i64)>,
+    pub(crate) last_sent: Option<(i64, i64)>,
     /// Whether the entry is in the current fetch's list.
     pub(crate) listed: bool,
-    /// Whether `wanted` has been applied to the follower state.
-    noted: bool,
+    /// Whether `request` has been applied to the follower state.
+    follower_updated: bool,
 }
 
 impl State {
     pub(crate) fn new() -> Self {
         Self {
-            next_epoch: following(FIRST_EPOCH),
+            next_epoch: next_id_or_epoch(FIRST_EPOCH),
             entries: HashMap::new(),
             slots: HashMap::new(),
             next_slot: 0,
-            left: Vec::new(),
+            skipped: Vec::new(),
         }
     }
 
@@ -52,15 +52,15 @@ impl State {
         }
     }
 
-    /// Adds or updates a partition and returns its slot, unless already listed. `noted` is whether
+    /// Adds or updates a partition and returns its slot, unless already listed. `follower_updated` is whether
     /// the follower state has been updated.
-    pub(crate) fn want(
+    pub(crate) fn upsert(
         &mut self,
         key: Key,
         partition: &Arc<Partition>,
-        wanted: &FetchPartition,
-        news: &Arc<SessionNews>,
-        noted: bool,
+        request: &FetchPartition,
+        events: &Arc<SessionEvents>,
+        follower_updated: bool,
     ) -> Option<u32> {
         // A replica that was removed and re-added is a different instance.
         let stale = |slot: &u32| {
@@ -71,33 +71,49 @@ impl State {
         }
         let slot = *self.slots.entry(key).or_insert(self.next_slot);
         let entry = self.entries.entry(slot).or_insert_with(|| {
-            let watched = Watched::new(news, slot);
-            partition.join(&watched);
+            let subscription = Subscription::new(events, slot);
+            partition.subscribe(&subscription);
             self.next_slot = self.next_slot.wrapping_add(1);
-            let (topic_id, partition, wanted) = (key.0, Arc::clone(partition), wanted.clone());
-            Entry { topic_id, partition, watched, wanted, told: None, listed: false, noted }
+            let (topic_id, partition, request) = (key.0, Arc::clone(partition), request.clone());
+            Entry {
+                topic_id,
+                partition,
+                subscription,
+                request,
+                last_sent: None,
+                listed: false,
+                follower_updated,
+            }
         });
-        entry.wanted = wanted.clone();
-        entry.noted = noted;
+        entry.request = request.clone();
+        entry.follower_updated = follower_updated;
         (!std::mem::replace(&mut entry.listed, true)).then_some(slot)
     }
 
     /// Applies the follower state deferred from the initial full fetch. Returns whether a replica
     /// may join the ISR, and the rejected partitions.
-    pub(crate) fn note_begun(&mut self, reader: Reader) -> (bool, Vec<(Key, ErrorCode)>) {
-        let (mut may_join, mut refused) = (false, Vec::new());
+    pub(crate) fn apply_deferred_follower_state(
+        &mut self,
+        reader: Reader,
+    ) -> (bool, Vec<(Key, ErrorCode)>) {
+        let (mut may_join, mut rejected) = (false, Vec::new());
         for entry in self.entries.values_mut() {
-            if std::mem::replace(&mut entry.noted, true) {
+            if std::mem::replace(&mut entry.follower_updated, true) {
                 continue;
             }
-            match entry.partition.note_follower(&part(&entry.wanted, reader, 0, 0)) {
-                Ok(noted) => may_join |= noted.may_join,
+            match entry.partition.update_follower_state(&read_request_for(
+                &entry.request,
+                reader,
+                0,
+                0,
+            )) {
+                Ok(update) => may_join |= update.may_join,
                 Err(error) => {
-                    refused.push(((entry.topic_id, entry.wanted.partition), error.code()));
+                    rejected.push(((entry.topic_id, entry.request.partition), error.code()));
                 }
             }
         }
-        (may_join, refused)
+        (may_join, rejected)
     }
 
     /// Adds changed slots to a fetch's list.

@@ -25,13 +25,13 @@ use tokio::sync::{Notify, oneshot};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use super::expressions::Expressions;
-use super::known::Known;
+use super::expressions::RegexResolver;
+use super::metadata_cache::MetadataCache;
 use super::settings;
 use crate::clock::Clock;
 use crate::config::Configs;
 use crate::image_cell::ImageCell;
-use crate::internal_topics::load::{self, LoadError, Replayed, Retries};
+use crate::internal_topics::load::{self, LoadError, Replayer, Retries};
 use crate::internal_topics::log::CoordinatorLog;
 use crate::internal_topics::slots::{self, Slots};
 use crate::metrics::Metrics;
@@ -65,10 +65,10 @@ pub(super) struct Inner {
     pub(super) metrics: Arc<Metrics>,
     pub(super) configs: Arc<Configs>,
     pub(super) slots: Slots<Coordinator>,
-    /// The image that [`Inner::follow`] saw last: topics that are missing since were deleted.
+    /// The image that [`Inner::apply_image`] saw last: topics that are missing since were deleted.
     pub(super) last_image: Mutex<Arc<MetadataImage>>,
-    pub(super) known: Known,
-    pub(super) expressions: Expressions,
+    pub(super) metadata: MetadataCache,
+    pub(super) expressions: RegexResolver,
     pub(super) timer: Timer,
     tasks: TaskTracker,
     stop: CancellationToken,
@@ -87,14 +87,14 @@ impl GroupCoordinator {
         (tasks, stop): (TaskTracker, CancellationToken),
     ) -> Self {
         let long = |key: &str| configs.static_long(key);
-        let at_least_0 = |key: &str| u64::try_from(long(key)).unwrap_or(0);
+        let non_negative = |key: &str| u64::try_from(long(key)).unwrap_or(0);
         let threads = usize::try_from(long("group.coordinator.background.threads")).unwrap_or(1);
-        settings::warn_of_contradictions(configs);
+        settings::warn_about_conflicts(configs);
         let inner = Inner {
             settings: settings::classic(configs),
             offsets_retention_ms: long("offsets.retention.minutes").saturating_mul(60_000),
-            sweep_interval_ms: at_least_0("offsets.retention.check.interval.ms").max(1),
-            commit_timeout: Duration::from_millis(at_least_0("offsets.commit.timeout.ms")),
+            sweep_interval_ms: non_negative("offsets.retention.check.interval.ms").max(1),
+            commit_timeout: Duration::from_millis(non_negative("offsets.commit.timeout.ms")),
             load_bytes: usize::try_from(long("offsets.load.buffer.size")).unwrap_or(usize::MAX),
             codec: settings::codec(configs),
             log,
@@ -104,8 +104,8 @@ impl GroupCoordinator {
             configs: Arc::clone(configs),
             slots: Slots::new(OFFSETS_TOPIC, node_id),
             last_image: Mutex::default(),
-            known: Known::new(configs),
-            expressions: Expressions::new(threads),
+            metadata: MetadataCache::new(configs),
+            expressions: RegexResolver::new(threads),
             timer: Timer::default(),
             tasks,
             stop,
@@ -116,15 +116,15 @@ impl GroupCoordinator {
     /// Starts loading groups and running timers. Must be called within the runtime.
     pub(crate) fn start(&self) {
         let inner = &self.inner;
-        inner.follow(&inner.image());
-        inner.spawn(Arc::clone(inner).follow_forever());
+        inner.apply_image(&inner.image());
+        inner.spawn(Arc::clone(inner).watch_metadata());
         inner.spawn(Arc::clone(inner).wake_groups());
-        inner.spawn(Arc::clone(inner).sweep_forever());
+        inner.spawn(Arc::clone(inner).expire_offsets_periodically());
     }
 
     /// Returns whether every partition has finished its first load attempt.
     pub(crate) fn is_loaded(&self) -> bool {
-        self.inner.slots.are_loaded()
+        self.inner.slots.all_loaded()
     }
 }
 
@@ -135,14 +135,14 @@ struct Groups {
     committed_end: i64,
 }
 
-impl Replayed for Groups {
+impl Replayer for Groups {
     type Error = ReplayError;
 
     fn batch(&mut self, batch: &Batch) -> Vec<ReplayError> {
         self.replay.readable(batch, self.committed_end)
     }
 
-    fn concerns_batch(error: &ReplayError) -> bool {
+    fn is_batch_error(error: &ReplayError) -> bool {
         matches!(error, ReplayError::Batch(_))
     }
 }
@@ -151,32 +151,32 @@ impl Replayed for Groups {
 /// not update the queue.
 #[derive(Debug, Default)]
 pub(super) struct Timer {
-    queue: Mutex<BinaryHeap<Reverse<Due>>>,
+    queue: Mutex<BinaryHeap<Reverse<Deadline>>>,
     changed: Notify,
 }
 
 #[derive(Debug)]
-struct Due {
+struct Deadline {
     at_ms: u64,
     slot: Weak<Slot>,
     group_id: Str,
 }
 
-impl PartialEq for Due {
+impl PartialEq for Deadline {
     fn eq(&self, other: &Self) -> bool {
         self.at_ms == other.at_ms
     }
 }
 
-impl Eq for Due {}
+impl Eq for Deadline {}
 
-impl PartialOrd for Due {
+impl PartialOrd for Deadline {
     fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl Ord for Due {
+impl Ord for Deadline {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
         self.at_ms.cmp(&other.at_ms)
     }
@@ -185,7 +185,7 @@ impl Ord for Due {
 impl Timer {
     /// Wakes a group of this partition at a time of the monotonic clock.
     pub(super) fn add(&self, slot: &Arc<Slot>, group_id: Str, at_ms: u64) {
-        let due = Due { at_ms, slot: Arc::downgrade(slot), group_id };
+        let due = Deadline { at_ms, slot: Arc::downgrade(slot), group_id };
         let mut queue = self.queue.lock();
         let earliest = queue.peek().is_none_or(|Reverse(first)| due.at_ms < first.at_ms);
         queue.push(Reverse(due));
@@ -196,7 +196,7 @@ impl Timer {
     }
 
     /// Returns the next expired entry, or the time until one is due.
-    fn next(&self, now_ms: u64) -> Result<Due, Option<Duration>> {
+    fn next(&self, now_ms: u64) -> Result<Deadline, Option<Duration>> {
         let mut queue = self.queue.lock();
         match queue.peek() {
             None => Err(None),
@@ -209,7 +209,7 @@ impl Timer {
 }
 
 /// Delay before rechecking the commit after a disk error.
-const ASK_AGAIN: Duration = Duration::from_secs(1);
+const COMMIT_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 impl Inner {
     pub(super) fn now(&self) -> Now {
@@ -240,8 +240,8 @@ impl Inner {
         let image = self.image();
         // The client that created the topic may arrive before the background task applies the
         // image.
-        self.follow(&image);
-        self.slots.of(&image, group_id)
+        self.apply_image(&image);
+        self.slots.for_key(&image, group_id)
     }
 
     /// Runs a closure on a group's coordinator.
@@ -251,10 +251,10 @@ impl Inner {
     pub(super) fn with_coordinator<R>(
         self: &Arc<Self>,
         group_id: &str,
-        act: impl FnOnce(&Arc<Slot>, &mut Coordinator) -> R,
+        f: impl FnOnce(&Arc<Slot>, &mut Coordinator) -> R,
     ) -> Result<R, ErrorCode> {
         let slot = self.slot(group_id)?;
-        slot.with(|coordinator| act(&slot, coordinator))
+        slot.with(|coordinator| f(&slot, coordinator))
     }
 
     /// Reads a group's coordinator, passing `true` if it is read-only.
@@ -264,58 +264,58 @@ impl Inner {
     pub(super) fn read_coordinator<R>(
         self: &Arc<Self>,
         group_id: &str,
-        look: impl FnOnce(&Coordinator, bool) -> R,
+        f: impl FnOnce(&Coordinator, bool) -> R,
     ) -> Result<R, ErrorCode> {
         let slot = self.slot(group_id)?;
         let state = slot.state.lock();
         match &*state {
-            SlotState::Ready(coordinator) => Ok(look(coordinator, false)),
-            SlotState::ReadOnly(coordinator) => Ok(look(coordinator, true)),
-            other => Err(other.refusal()),
+            SlotState::Ready(coordinator) => Ok(f(coordinator, false)),
+            SlotState::ReadOnly(coordinator) => Ok(f(coordinator, true)),
+            other => Err(other.error_code()),
         }
     }
 
     /// Runs a closure on every writable partition.
-    pub(super) fn on_every_slot(
+    pub(super) fn for_each_slot(
         self: &Arc<Self>,
-        mut act: impl FnMut(&Arc<Self>, &Arc<Slot>, &mut Coordinator),
+        mut f: impl FnMut(&Arc<Self>, &Arc<Slot>, &mut Coordinator),
     ) {
         for slot in self.slots.all() {
             if let SlotState::Ready(coordinator) = &mut *slot.state.lock() {
-                act(self, &slot, coordinator);
+                f(self, &slot, coordinator);
             }
         }
     }
 
     /// Executes a coordinator's outputs and any follow-ups, under the slot lock. Returns the first
     /// append error, whose waiter has already been notified.
-    pub(super) fn carry_out(
+    pub(super) fn execute(
         self: &Arc<Self>,
         slot: &Arc<Slot>,
         coordinator: &mut Coordinator,
         outputs: Vec<Output<oneshot::Sender<Answer>>>,
     ) -> Option<ErrorCode> {
-        let (mut outputs, mut refused) = (VecDeque::from(outputs), None);
+        let (mut outputs, mut first_error) = (VecDeque::from(outputs), None);
         while let Some(output) = outputs.pop_front() {
             match output {
                 Output::Append(write) => {
                     let base_offset = self.append(slot, &write, None);
-                    refused = refused.or(base_offset.err());
+                    first_error = first_error.or(base_offset.err());
                     outputs.extend(coordinator.appended(&write, base_offset, self.now()));
                 }
                 // The client may have disconnected.
-                Output::Answer(who, answer) => drop(who.send(answer)),
+                Output::Answer(reply_to, response) => drop(reply_to.send(response)),
                 Output::WakeAt(group_id, at_ms) => self.timer.add(slot, group_id, at_ms),
                 // The heartbeat handler has started this, since matches depend on the member's
                 // permissions.
                 Output::Match(..) => {}
             }
         }
-        refused
+        first_error
     }
 
     /// Appends tombstones without a response. The next sweep retries failures.
-    pub(super) fn forget(
+    pub(super) fn write_tombstones(
         self: &Arc<Self>,
         slot: &Arc<Slot>,
         coordinator: &mut Coordinator,
@@ -324,60 +324,62 @@ impl Inner {
         match tombstones {
             Ok(tombstones) => {
                 let outputs = coordinator.forget(tombstones);
-                if let Some(error) = self.carry_out(slot, coordinator, outputs) {
-                    let (partition, error) = (slot.led.partition, error.name());
+                if let Some(error) = self.execute(slot, coordinator, outputs) {
+                    let (partition, error) = (slot.leadership.partition, error.name());
                     tracing::warn!(partition, error, "cannot write tombstones of offsets");
                 }
             }
             Err(error) => {
-                let partition = slot.led.partition;
+                let partition = slot.leadership.partition;
                 tracing::error!(partition, %error, "cannot encode tombstones of offsets");
             }
         }
     }
 
-    async fn sweep_forever(self: Arc<Self>) {
+    async fn expire_offsets_periodically(self: Arc<Self>) {
         loop {
             tokio::time::sleep(Duration::from_millis(self.sweep_interval_ms)).await;
             let (now, retention_ms) = (self.now(), self.offsets_retention_ms);
-            self.on_every_slot(|inner, slot, coordinator| {
+            self.for_each_slot(|inner, slot, coordinator| {
                 let tombstones = coordinator.expired(now, retention_ms);
-                inner.forget(slot, coordinator, tombstones);
+                inner.write_tombstones(slot, coordinator, tombstones);
                 // Read the image under the slot lock, so that it is no older than that of any
                 // accepted commit.
                 let image = inner.image();
                 let exists = |id: &Uuid| image.topic_by_id(id).is_some();
                 let tombstones = coordinator.of_missing(exists);
-                inner.forget(slot, coordinator, tombstones);
+                inner.write_tombstones(slot, coordinator, tombstones);
             });
         }
     }
 
-    pub(super) async fn follow_forever(self: Arc<Self>) {
+    pub(super) async fn watch_metadata(self: Arc<Self>) {
         loop {
             let published = self.image.published();
-            self.follow(&self.image());
+            self.apply_image(&self.image());
             published.await;
         }
     }
 
     /// Applies leadership, topic and config changes, and removes offsets of deleted topics. Does
     /// not block on disk.
-    pub(super) fn follow(self: &Arc<Self>, image: &Arc<MetadataImage>) {
+    pub(super) fn apply_image(self: &Arc<Self>, image: &Arc<MetadataImage>) {
         let mut last = self.last_image.lock();
         if last.offset() >= image.offset() {
             return;
         }
         let changes = image.topics().changes_since(last.topics());
-        let must_inform = self.known.follow(image, &changes, &self.configs);
-        if let Some(followed) = self.slots.follow(image) {
-            for slot in followed.begun {
+        let needs_update = self.metadata.apply_image(image, &changes, &self.configs);
+        if let Some(leaderships) = self.slots.apply_image(image) {
+            for slot in leaderships.elected {
                 self.spawn(Arc::clone(self).load(slot));
             }
         }
-        if must_inform {
+        if needs_update {
             // Update synchronously, so that a client sees a topic it has just created.
-            self.on_every_slot(|inner, _, coordinator| inner.known.inform(coordinator));
+            self.for_each_slot(|inner, _, coordinator| {
+                inner.metadata.update_coordinator(coordinator);
+            });
         }
         let deleted: Vec<(Str, Uuid)> = changes
             .into_iter()
@@ -387,9 +389,9 @@ impl Inner {
         *last = Arc::clone(image);
         drop(last);
         if !deleted.is_empty() {
-            self.on_every_slot(|inner, slot, coordinator| {
+            self.for_each_slot(|inner, slot, coordinator| {
                 let tombstones = coordinator.of_deleted(&deleted);
-                inner.forget(slot, coordinator, tombstones);
+                inner.write_tombstones(slot, coordinator, tombstones);
             });
         }
     }
@@ -397,48 +399,49 @@ impl Inner {
     /// Loads a partition's groups, retrying indefinitely.
     pub(super) async fn load(self: Arc<Self>, slot: Arc<Slot>) {
         let mut retries = Retries::default();
-        while let Err(error) = self.try_to_load(&slot).await {
+        while let Err(error) = self.try_load(&slot).await {
             if !retries.wait(&slot, "groups and offsets", &error).await {
                 return;
             }
         }
     }
 
-    async fn try_to_load(self: &Arc<Self>, slot: &Arc<Slot>) -> Result<(), LoadError> {
-        let meanwhile = self.show_committed(slot);
-        load::wait_until_committed(&*self.log, slot.led, self.commit_timeout, meanwhile).await?;
+    async fn try_load(self: &Arc<Self>, slot: &Arc<Slot>) -> Result<(), LoadError> {
+        let on_timeout = self.serve_read_only(slot);
+        load::wait_until_committed(&*self.log, slot.leadership, self.commit_timeout, on_timeout)
+            .await?;
         let replay = self.read(slot).await?;
         // Build it outside the lock, which would block requests.
         let (mut coordinator, outputs) = self.coordinator(replay);
         let mut state = slot.state.lock();
-        if matches!(*state, SlotState::Gone) {
+        if matches!(*state, SlotState::Resigned) {
             return Ok(());
         }
-        self.carry_out(slot, &mut coordinator, outputs);
-        self.known.inform(&mut coordinator);
+        self.execute(slot, &mut coordinator, outputs);
+        self.metadata.update_coordinator(&mut coordinator);
         *state = SlotState::Ready(coordinator);
         Ok(())
     }
 
     /// Serves the committed prefix read-only while the ISR is too small to commit the tail.
-    async fn show_committed(&self, slot: &Slot) -> Result<(), LoadError> {
+    async fn serve_read_only(&self, slot: &Slot) -> Result<(), LoadError> {
         let replay = self.read(slot).await?;
         tracing::warn!(
-            partition = slot.led.partition,
+            partition = slot.leadership.partition,
             "too few replicas are in sync to commit the previous leader's records; offsets are \
              read-only until then"
         );
         // The state is read-only, so timers are not needed.
         let (coordinator, _) = self.coordinator(replay);
         let mut state = slot.state.lock();
-        if !matches!(*state, SlotState::Gone) {
+        if !matches!(*state, SlotState::Resigned) {
             *state = SlotState::ReadOnly(coordinator);
         }
         Ok(())
     }
 
     fn coordinator(&self, replay: Replay) -> (Coordinator, Vec<Output<oneshot::Sender<Answer>>>) {
-        let (configs, topics) = (self.known.configs(), self.known.topics());
+        let (configs, topics) = (self.metadata.configs(), self.metadata.topics());
         let shard = replay.finish(self.now());
         Coordinator::with_configs(shard, self.settings.clone(), configs, topics)
     }
@@ -446,13 +449,14 @@ impl Inner {
     /// Reads all records. Markers may be appended concurrently, and their writers report them once
     /// committed.
     async fn read(&self, slot: &Slot) -> Result<Replay, LoadError> {
-        let committed_end = self.log.committed_end(slot.led).map_err(LoadError::Partition)?;
+        let committed_end =
+            self.log.committed_end(slot.leadership).map_err(LoadError::Partition)?;
         let groups = Groups { replay: Replay::default(), committed_end };
         let (Groups { replay, .. }, skipped) =
-            load::read(&self.log, slot.led, self.load_bytes, groups).await?;
+            load::read(&self.log, slot.leadership, self.load_bytes, groups).await?;
         if skipped > 0 {
             self.metrics.skipped_group_records.inc_by(skipped);
-            let partition = slot.led.partition;
+            let partition = slot.leadership.partition;
             tracing::warn!(partition, skipped, "records of groups could not be read");
         }
         Ok(replay)
@@ -473,11 +477,11 @@ impl Inner {
         }
     }
 
-    fn wake(self: &Arc<Self>, due: &Due) {
+    fn wake(self: &Arc<Self>, due: &Deadline) {
         let Some(slot) = due.slot.upgrade() else { return };
         let SlotState::Ready(coordinator) = &mut *slot.state.lock() else { return };
         let outputs = coordinator.wake(&due.group_id, due.at_ms, self.now());
-        self.carry_out(&slot, coordinator, outputs);
+        self.execute(&slot, coordinator, outputs);
     }
 
     /// Appends a batch and returns its base offset. A transaction's first batch must be verified.
@@ -503,11 +507,12 @@ impl Inner {
             batch.set_transactional(true);
         }
         let batch = batch.build().map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)?;
-        let appended = self.log.append(slot.led, batch, verification, now_ms).map_err(|error| {
-            let partition = slot.led.partition;
-            tracing::debug!(partition, error = error.name(), "failed to write group records");
-            refusal(error)
-        })?;
+        let appended =
+            self.log.append(slot.leadership, batch, verification, now_ms).map_err(|error| {
+                let partition = slot.leadership.partition;
+                tracing::debug!(partition, error = error.name(), "failed to write group records");
+                refusal(error)
+            })?;
         let end_offset = appended.base_offset + write.records.len() as i64;
         let (inner, slot, mut committed) = (Arc::clone(self), Arc::clone(slot), appended.committed);
         let write = write.id;
@@ -522,8 +527,8 @@ impl Inner {
                 Some(error) => error,
                 None => committed.await,
             };
-            if inner.is_committed_late(&slot, late).await {
-                inner.note_committed(&slot, end_offset);
+            if inner.wait_for_late_commit(&slot, late).await {
+                inner.mark_committed(&slot, end_offset);
             }
         });
         Ok(appended.base_offset)
@@ -543,24 +548,24 @@ impl Inner {
             coordinator.committed(end_offset, now);
         }
         let outputs = coordinator.written(write, result.map_err(refusal), now);
-        self.carry_out(slot, coordinator, outputs);
+        self.execute(slot, coordinator, outputs);
     }
 
     /// Applies records that are committed after their wait has ended.
-    fn note_committed(&self, slot: &Slot, end_offset: i64) {
+    fn mark_committed(&self, slot: &Slot, end_offset: i64) {
         if let SlotState::Ready(coordinator) = &mut *slot.state.lock() {
             coordinator.committed(end_offset, self.now());
         }
     }
 
     /// Retries until the whole log is committed. Returns `false` if leadership is lost.
-    async fn is_committed_late(&self, slot: &Slot, mut result: Result<(), ErrorCode>) -> bool {
+    async fn wait_for_late_commit(&self, slot: &Slot, mut result: Result<(), ErrorCode>) -> bool {
         while result.is_err() {
-            tokio::time::sleep(ASK_AGAIN).await;
-            if matches!(*slot.state.lock(), SlotState::Gone) {
+            tokio::time::sleep(COMMIT_RETRY_DELAY).await;
+            if matches!(*slot.state.lock(), SlotState::Resigned) {
                 return false;
             }
-            result = match self.log.wait_until_committed(slot.led) {
+            result = match self.log.wait_until_committed(slot.leadership) {
                 Ok(committed) => committed.await,
                 Err(error) => Err(error),
             };

@@ -16,19 +16,19 @@ use crate::re2::{self, Re2Error};
 
 /// Limits how many expressions are processed concurrently.
 #[derive(Debug)]
-pub(super) struct Expressions {
+pub(super) struct RegexResolver {
     threads: Semaphore,
 }
 
 /// An expression is malformed or too large.
 #[derive(Debug, thiserror::Error)]
-#[error("SubscribedTopicRegex `{expression}` is not a valid regular expression: {why}.")]
-pub(super) struct InvalidExpression {
+#[error("SubscribedTopicRegex `{expression}` is not a valid regular expression: {cause}.")]
+pub(super) struct InvalidRegex {
     expression: String,
-    why: Re2Error,
+    cause: Re2Error,
 }
 
-impl Expressions {
+impl RegexResolver {
     pub(super) fn new(threads: usize) -> Self {
         Self { threads: Semaphore::new(threads.clamp(1, Semaphore::MAX_PERMITS)) }
     }
@@ -37,25 +37,25 @@ impl Expressions {
     async fn with<R: Send + 'static>(
         &self,
         expression: &Str,
-        act: impl FnOnce(&str) -> R + Send + 'static,
+        f: impl FnOnce(&str) -> R + Send + 'static,
     ) -> Option<R> {
         let _one = self.threads.acquire().await.ok()?;
         let expression = Str::copy(expression);
-        tokio::task::spawn_blocking(move || act(&expression)).await.ok()
+        tokio::task::spawn_blocking(move || f(&expression)).await.ok()
     }
 
     /// Validates a subscription regex.
     ///
     /// # Errors
     /// If it is malformed or too large.
-    pub(super) async fn check(&self, expression: &Str) -> Result<(), InvalidExpression> {
+    pub(super) async fn check(&self, expression: &Str) -> Result<(), InvalidRegex> {
         self.with(expression, |text| compile(text).map(drop)).await.unwrap_or(Ok(()))
     }
 }
 
 /// Compiles the expression, anchored to match whole names.
-fn compile(text: &str) -> Result<Regex, InvalidExpression> {
-    re2::compile(text).map_err(|why| InvalidExpression { expression: text.to_owned(), why })
+fn compile(text: &str) -> Result<Regex, InvalidRegex> {
+    re2::compile(text).map_err(|cause| InvalidRegex { expression: text.to_owned(), cause })
 }
 
 /// Returns the matching topics. An expression accepted by another implementation but invalid here
@@ -84,28 +84,28 @@ impl Inner {
     ) {
         let (inner, slot) = (Arc::clone(self), Arc::clone(slot));
         self.spawn(async move {
-            let known = inner.known.topics();
+            let metadata = inner.metadata.topics();
             let mut found = Vec::with_capacity(expressions.len());
             for expression in expressions {
-                let image = Arc::clone(&known.image);
+                let image = Arc::clone(&metadata.image);
                 let is_visible = is_visible.clone();
-                let looked = inner.expressions.with(&expression, move |text| {
+                let matching = inner.expressions.with(&expression, move |text| {
                     topics(&image, text).into_iter().filter(|name| is_visible(name)).collect()
                 });
-                let Some(topics) = looked.await else {
+                let Some(topics) = matching.await else {
                     // The coordinator retries after an empty result.
                     found.clear();
                     break;
                 };
                 found.push((expression, topics));
-                if matches!(*slot.state.lock(), SlotState::Gone) {
+                if matches!(*slot.state.lock(), SlotState::Resigned) {
                     return;
                 }
             }
             let SlotState::Ready(coordinator) = &mut *slot.state.lock() else { return };
-            let version = i64::try_from(known.image.offset()).unwrap_or(i64::MAX);
+            let version = i64::try_from(metadata.image.offset()).unwrap_or(i64::MAX);
             let outputs = coordinator.matched(&id, found, version, inner.now());
-            inner.carry_out(&slot, coordinator, outputs);
+            inner.execute(&slot, coordinator, outputs);
         });
     }
 }
@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_expression_matches_whole_names() {
+    fn regex_matches_whole_names() {
         let mut image = MetadataImage::default();
         for (at, name) in ["orders", "orders-eu", "old.orders", "payments"].into_iter().enumerate()
         {

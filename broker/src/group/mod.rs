@@ -3,7 +3,7 @@
 //! | module | purpose |
 //! |---|---|
 //! | [`coordinator`] | the partitions that are led here; carries out what groups decide; reads a partition when its leadership begins; wakes groups when a deadline comes; appends records, and waits until they are committed |
-//! | [`known`] | follows the cluster's metadata; what groups know of it |
+//! | [`metadata`] | follows the cluster's metadata; what groups know of it |
 //! | [`operations`] | what members ask, of the three protocols |
 //! | [`expressions`] | regex subscriptions |
 //! | [`offsets`] | commits, reads and deletions of offsets; commits of offsets within transactions, and the ends of these |
@@ -21,7 +21,7 @@
 
 mod coordinator;
 mod expressions;
-mod known;
+mod metadata_cache;
 mod offsets;
 mod operations;
 mod settings;

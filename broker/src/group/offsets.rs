@@ -28,7 +28,7 @@ impl FetchedOffset {
         Self { partition, offset: -1, leader_epoch: -1, metadata: Str::EMPTY, error }
     }
 
-    fn of(partition: i32, committed: Option<&CommittedOffset>) -> Self {
+    fn new(partition: i32, committed: Option<&CommittedOffset>) -> Self {
         match committed {
             None => Self::none(partition, ErrorCode::NONE),
             Some(committed) => Self {
@@ -56,10 +56,10 @@ impl GroupCoordinator {
         committer: &Committer,
         partitions: &[CommitPartition],
     ) -> Result<(), ErrorCode> {
-        let asked = self.ask(&committer.group_id, |coordinator, who, now| {
-            coordinator.commit(committer, partitions, who, now)
+        let pending = self.submit(&committer.group_id, |coordinator, reply_to, now| {
+            coordinator.commit(committer, partitions, reply_to, now)
         });
-        written(asked.await?)
+        written(pending.await?)
     }
 
     /// Validates the member id and epoch of an OffsetFetch.
@@ -95,13 +95,13 @@ impl GroupCoordinator {
         let image = self.inner.image();
         let id = |topic: &Str| image.topic(topic).map(|topic| topic.id);
         self.inner.read_coordinator(group_id, |coordinator, read_only| {
-            let is_asked = |topic: &str, partition| {
+            let is_requested = |topic: &str, partition| {
                 let mut topics = topics.into_iter().flatten();
                 topics.any(|(name, partitions)| *name == *topic && partitions.contains(&partition))
             };
             let is_uncertain = || {
                 coordinator
-                    .is_uncertain(group_id, |topic, p| topics.is_none() || is_asked(topic, p))
+                    .is_uncertain(group_id, |topic, p| topics.is_none() || is_requested(topic, p))
             };
             if read_only && is_uncertain() {
                 return Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
@@ -112,7 +112,7 @@ impl GroupCoordinator {
                 if unstable.contains(&(&**topic, partition)) {
                     FetchedOffset::none(partition, ErrorCode::UNSTABLE_OFFSET_COMMIT)
                 } else {
-                    FetchedOffset::of(partition, committed)
+                    FetchedOffset::new(partition, committed)
                 }
             };
             let offsets = coordinator.cell(group_id).map(|cell| &cell.offsets);
@@ -152,13 +152,13 @@ impl GroupCoordinator {
         partitions: &[(Str, i32)],
     ) -> Result<Vec<ErrorCode>, ErrorCode> {
         let inner = &self.inner;
-        let (who, answer) = oneshot::channel();
+        let (reply_to, response) = oneshot::channel();
         let codes = inner.with_coordinator(group_id, |slot, coordinator| {
-            let (codes, outputs) = coordinator.delete_offsets(group_id, partitions, who)?;
-            inner.carry_out(slot, coordinator, outputs);
+            let (codes, outputs) = coordinator.delete_offsets(group_id, partitions, reply_to)?;
+            inner.execute(slot, coordinator, outputs);
             Ok::<_, ErrorCode>(codes)
         })??;
-        written(answer.await.map_err(|_| ErrorCode::NOT_COORDINATOR)?)?;
+        written(response.await.map_err(|_| ErrorCode::NOT_COORDINATOR)?)?;
         Ok(codes)
     }
 
@@ -167,21 +167,26 @@ impl GroupCoordinator {
     /// # Errors
     /// GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP, or if this broker cannot serve the group.
     pub(crate) async fn delete(&self, group_id: &Str) -> Result<(), ErrorCode> {
-        written(self.ask(group_id, |coordinator, who, _| coordinator.delete(group_id, who)).await?)
+        written(
+            self.submit(group_id, |coordinator, reply_to, _| {
+                coordinator.delete(group_id, reply_to)
+            })
+            .await?,
+        )
     }
 
     /// Writes offsets in a transaction and waits up to `offsets.commit.timeout.ms`. They take
     /// effect when the transaction commits.
     ///
     /// `verify` calls the function it is given to start verification and, if needed, confirms this
-    /// partition with the transaction coordinator. `is_epoch_raised` is whether the producer's
+    /// partition with the transaction coordinator. `supports_epoch_bump` is whether the producer's
     /// epoch is bumped per transaction.
     ///
     /// # Errors
     /// If the commit is rejected or its outcome is unknown.
     pub(crate) async fn commit_within(
         &self,
-        (producer, is_epoch_raised): (TransactionalProducer, bool),
+        (producer, supports_epoch_bump): (TransactionalProducer, bool),
         committer: &Committer,
         partitions: &[CommitPartition],
         verify: impl AsyncFnOnce(i32, &Begin<'_>) -> Result<Option<Verification>, ErrorCode>,
@@ -190,15 +195,17 @@ impl GroupCoordinator {
         let slot = inner.with_coordinator(&committer.group_id, |slot, _| slot.clone())?;
         let begin = || {
             let now_ms = inner.clock.now_ms();
-            inner.log.begin_verification(slot.led, producer, is_epoch_raised, now_ms)
+            inner.log.begin_verification(slot.leadership, producer, supports_epoch_bump, now_ms)
         };
-        let verification = verify(slot.led.partition, &begin).await.map_err(refusal)?;
-        let (who, answer) = oneshot::channel();
+        let verification = verify(slot.leadership.partition, &begin).await.map_err(refusal)?;
+        let (reply_to, response) = oneshot::channel();
         // Use the same slot, since a verification is valid only within one leadership.
         match &mut *slot.state.lock() {
             SlotState::Ready(coordinator) => {
                 let now = inner.now();
-                for output in coordinator.commit_within(producer, committer, partitions, who, now) {
+                for output in
+                    coordinator.commit_within(producer, committer, partitions, reply_to, now)
+                {
                     let outputs = match output {
                         Output::Append(write) => {
                             let base_offset = inner.append(&slot, &write, verification);
@@ -206,12 +213,12 @@ impl GroupCoordinator {
                         }
                         other => vec![other],
                     };
-                    inner.carry_out(&slot, coordinator, outputs);
+                    inner.execute(&slot, coordinator, outputs);
                 }
             }
-            other => return Err(other.refusal()),
+            other => return Err(other.error_code()),
         }
-        written(answer.await.map_err(|_| ErrorCode::NOT_COORDINATOR)?)
+        written(response.await.map_err(|_| ErrorCode::NOT_COORDINATOR)?)
     }
 
     /// Checks that a `__consumer_offsets` partition is ready for a transaction marker.
@@ -232,24 +239,26 @@ impl GroupCoordinator {
         partition: i32,
         ended: &EndedTransaction,
     ) -> Result<(), ErrorCode> {
-        self.with_partition(partition, |of| of.end_transaction(ended, self.inner.now()))
+        self.with_partition(partition, |coordinator| {
+            coordinator.end_transaction(ended, self.inner.now());
+        })
     }
 
     fn with_partition<R>(
         &self,
         partition: i32,
-        act: impl FnOnce(&mut Coordinator) -> R,
+        f: impl FnOnce(&mut Coordinator) -> R,
     ) -> Result<R, ErrorCode> {
         let slot = self.inner.slots.get(partition).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
         match &mut *slot.state.lock() {
-            SlotState::Ready(coordinator) => Ok(act(coordinator)),
+            SlotState::Ready(coordinator) => Ok(f(coordinator)),
             _ => Err(ErrorCode::NOT_LEADER_OR_FOLLOWER),
         }
     }
 }
 
-pub(super) fn written(answer: Answer) -> Result<(), ErrorCode> {
-    match answer {
+pub(super) fn written(response: Answer) -> Result<(), ErrorCode> {
+    match response {
         Answer::Written(result) => result,
         Answer::Joined(_)
         | Answer::Synced(_)

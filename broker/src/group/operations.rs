@@ -25,30 +25,32 @@ impl GroupCoordinator {
     ///
     /// # Errors
     /// If this broker cannot serve the group or loses leadership.
-    pub(super) async fn ask(
+    pub(super) async fn submit(
         &self,
         group_id: &str,
-        ask: impl FnOnce(
+        request: impl FnOnce(
             &mut Coordinator,
             oneshot::Sender<Answer>,
             Now,
         ) -> Vec<Output<oneshot::Sender<Answer>>>,
     ) -> Result<Answer, ErrorCode> {
         let inner = &self.inner;
-        let (who, answer) = oneshot::channel();
+        let (reply_to, response) = oneshot::channel();
         inner.with_coordinator(group_id, |slot, coordinator| {
-            let outputs = ask(coordinator, who, inner.now());
-            inner.carry_out(slot, coordinator, outputs);
+            let outputs = request(coordinator, reply_to, inner.now());
+            inner.execute(slot, coordinator, outputs);
         })?;
-        answer.await.map_err(|_| ErrorCode::NOT_COORDINATOR)
+        response.await.map_err(|_| ErrorCode::NOT_COORDINATOR)
     }
 
     /// Handles JoinGroup and waits for the rebalance.
     pub(crate) async fn join(&self, group_id: &Str, join: Join) -> JoinAnswer {
         let member_id = join.member_id.clone();
-        let asked = self.ask(group_id, |of, who, now| of.join(group_id, join, who, now));
-        let error = match asked.await {
-            Ok(Answer::Joined(answer)) => return answer,
+        let pending = self.submit(group_id, |coordinator, reply_to, now| {
+            coordinator.join(group_id, join, reply_to, now)
+        });
+        let error = match pending.await {
+            Ok(Answer::Joined(response)) => return response,
             Ok(_) => ErrorCode::UNKNOWN_SERVER_ERROR,
             Err(error) => error,
         };
@@ -57,9 +59,11 @@ impl GroupCoordinator {
 
     /// Handles SyncGroup and waits for the leader's assignment.
     pub(crate) async fn sync(&self, group_id: &Str, sync: Sync) -> SyncAnswer {
-        let asked = self.ask(group_id, |of, who, now| of.sync(group_id, sync, who, now));
-        match asked.await {
-            Ok(Answer::Synced(answer)) => answer,
+        let pending = self.submit(group_id, |coordinator, reply_to, now| {
+            coordinator.sync(group_id, sync, reply_to, now)
+        });
+        match pending.await {
+            Ok(Answer::Synced(response)) => response,
             Ok(_) => SyncAnswer::error(ErrorCode::UNKNOWN_SERVER_ERROR),
             Err(error) => SyncAnswer::unserved(error),
         }
@@ -73,10 +77,10 @@ impl GroupCoordinator {
         generation: i32,
     ) -> ErrorCode {
         let inner = &self.inner;
-        let answer = inner.with_coordinator(group_id, |_, coordinator| {
+        let response = inner.with_coordinator(group_id, |_, coordinator| {
             coordinator.heartbeat(group_id, (member_id, instance_id), generation, inner.now())
         });
-        answer.unwrap_or_else(unserved_heartbeat)
+        response.unwrap_or_else(unserved_heartbeat)
     }
 
     /// Handles LeaveGroup. Returns one error code per member.
@@ -88,8 +92,10 @@ impl GroupCoordinator {
         group_id: &Str,
         leaving: &[Leaving],
     ) -> Result<Vec<ErrorCode>, ErrorCode> {
-        let asked = self.ask(group_id, |of, who, now| of.leave(group_id, leaving, who, now));
-        match asked.await? {
+        let pending = self.submit(group_id, |coordinator, reply_to, now| {
+            coordinator.leave(group_id, leaving, reply_to, now)
+        });
+        match pending.await? {
             Answer::Left(codes) => codes,
             _ => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
         }
@@ -103,7 +109,7 @@ impl GroupCoordinator {
     /// Whether members may use a protocol whose records only brokers with this feature can read.
     pub(super) fn serves(&self, protocol: &str, feature: &str) -> bool {
         let protocols = self.inner.configs.static_text(PROTOCOLS);
-        let is_enabled = list_items(&protocols).any(|one| one.eq_ignore_ascii_case(protocol));
+        let is_enabled = list_items(&protocols).any(|item| item.eq_ignore_ascii_case(protocol));
         is_enabled && self.inner.image().feature_level(feature) > 0
     }
 
@@ -111,10 +117,10 @@ impl GroupCoordinator {
     /// refresh that it triggers matches only topics visible to the member.
     pub(crate) async fn consumer_heartbeat(
         &self,
-        beat: ConsumerHeartbeat,
+        heartbeat: ConsumerHeartbeat,
         is_visible: impl Fn(&str) -> bool + Clone + Send + 'static,
     ) -> ConsumerGroupHeartbeatResponse {
-        let request = &beat.request;
+        let request = &heartbeat.request;
         let expression = request.subscribed_topic_regex.as_ref().filter(|text| !text.is_empty());
         if let Some(expression) = expression
             && let Err(error) = self.inner.expressions.check(expression).await
@@ -124,20 +130,20 @@ impl GroupCoordinator {
                 ..unserved_consumer(ErrorCode::INVALID_REGULAR_EXPRESSION)
             };
         }
-        let (inner, (who, answer)) = (&self.inner, oneshot::channel());
-        let asked = inner.with_coordinator(&request.group_id, |slot, coordinator| {
-            let outputs = coordinator.consumer_heartbeat(&beat, who, inner.now());
+        let (inner, (reply_to, response)) = (&self.inner, oneshot::channel());
+        let pending = inner.with_coordinator(&request.group_id, |slot, coordinator| {
+            let outputs = coordinator.consumer_heartbeat(&heartbeat, reply_to, inner.now());
             for output in &outputs {
                 if let Output::Match(id, expressions) = output {
                     inner.find_matches(slot, id.clone(), expressions.clone(), is_visible.clone());
                 }
             }
-            inner.carry_out(slot, coordinator, outputs);
+            inner.execute(slot, coordinator, outputs);
         });
-        if let Err(error) = asked {
+        if let Err(error) = pending {
             return unserved_consumer(error);
         }
-        match answer.await {
+        match response.await {
             Ok(Answer::Heartbeat(response)) => response,
             Ok(_) => unserved_consumer(ErrorCode::UNKNOWN_SERVER_ERROR),
             Err(_) => unserved_consumer(ErrorCode::NOT_COORDINATOR),
@@ -162,14 +168,18 @@ impl GroupCoordinator {
     }
 
     /// Handles a heartbeat and responds once its changes are committed.
-    pub(crate) async fn streams_heartbeat(&self, beat: &StreamsHeartbeat) -> StreamsAnswer {
-        let group_id = &beat.request.group_id;
-        let error =
-            match self.ask(group_id, |of, who, now| of.streams_heartbeat(beat, who, now)).await {
-                Ok(Answer::Streams(answer)) => return *answer,
-                Ok(_) => ErrorCode::UNKNOWN_SERVER_ERROR,
-                Err(error) => error,
-            };
+    pub(crate) async fn streams_heartbeat(&self, heartbeat: &StreamsHeartbeat) -> StreamsAnswer {
+        let group_id = &heartbeat.request.group_id;
+        let error = match self
+            .submit(group_id, |coordinator, reply_to, now| {
+                coordinator.streams_heartbeat(heartbeat, reply_to, now)
+            })
+            .await
+        {
+            Ok(Answer::Streams(response)) => return *response,
+            Ok(_) => ErrorCode::UNKNOWN_SERVER_ERROR,
+            Err(error) => error,
+        };
         StreamsAnswer::refused(error, error.message())
     }
 

@@ -16,11 +16,11 @@ use crate::config::{Configs, limit_keys, list_items};
 const STANDBY_REPLICAS: &str = "num.standby.replicas";
 const ASSIGNORS: &str = "group.consumer.assignors";
 /// The Java package of Kafka's assignors, for configs that list class names.
-const KAFKAS_ASSIGNORS: &str = "org.apache.kafka.coordinator.group.assignor.";
+const KAFKA_ASSIGNOR_PACKAGE: &str = "org.apache.kafka.coordinator.group.assignor.";
 
 pub(super) fn classic(configs: &Configs) -> GroupSettings {
     GroupSettings {
-        initial_rebalance_delay_ms: at_least_0(configs, "group.initial.rebalance.delay.ms"),
+        initial_rebalance_delay_ms: non_negative(configs, "group.initial.rebalance.delay.ms"),
         min_session_timeout_ms: int(configs, "group.min.session.timeout.ms"),
         max_session_timeout_ms: int(configs, "group.max.session.timeout.ms"),
         max_size: size(configs, "group.max.size"),
@@ -35,15 +35,17 @@ pub(super) fn codec(configs: &Configs) -> Compression {
 
 /// Warns about ignored consumer and streams group values. They are not errors, so that older files
 /// keep working.
-pub(super) fn warn_of_contradictions(configs: &Configs) {
+pub(super) fn warn_about_conflicts(configs: &Configs) {
     let intervals = ["session.timeout.ms", "heartbeat.interval.ms", "assignment.interval.ms"];
-    let keys = ["consumer", "streams"].into_iter().flat_map(|of| intervals.map(|what| (of, what)));
-    for (protocol, what) in keys.chain([("streams", STANDBY_REPLICAS)]) {
-        let key = format!("group.{protocol}.{what}");
-        let allowed = limits(configs, protocol, what);
-        let (asked, holds) = (int(configs, &key), within(int(configs, &key), &allowed));
-        if asked != holds {
-            tracing::warn!(key, asked, holds, "this property is out of range");
+    let keys = ["consumer", "streams"]
+        .into_iter()
+        .flat_map(|protocol| intervals.map(|setting| (protocol, setting)));
+    for (protocol, setting) in keys.chain([("streams", STANDBY_REPLICAS)]) {
+        let key = format!("group.{protocol}.{setting}");
+        let allowed = limits(configs, protocol, setting);
+        let (configured, effective) = (int(configs, &key), clamp(int(configs, &key), &allowed));
+        if configured != effective {
+            tracing::warn!(key, configured, effective, "this property is out of range");
         }
     }
     for name in list_items(&configs.static_text(ASSIGNORS)).filter(|name| assignor(name).is_none())
@@ -60,15 +62,15 @@ pub(super) fn consumers(configs: &Configs, image: &MetadataImage) -> ConsumerCon
     let assignment_interval_ms =
         configs.broker_long(image, "group.consumer.assignment.interval.ms");
     let all = ConsumerSettings {
-        session_timeout_ms: within(
+        session_timeout_ms: clamp(
             int(configs, "group.consumer.session.timeout.ms"),
             &session_timeouts_ms,
         ),
-        heartbeat_interval_ms: within(
+        heartbeat_interval_ms: clamp(
             int(configs, "group.consumer.heartbeat.interval.ms"),
             &heartbeat_intervals_ms,
         ),
-        assignment_interval_ms: within(
+        assignment_interval_ms: clamp(
             i32::try_from(assignment_interval_ms).unwrap_or(i32::MAX),
             &assignment_intervals_ms,
         ),
@@ -80,20 +82,22 @@ pub(super) fn consumers(configs: &Configs, image: &MetadataImage) -> ConsumerCon
         migration: migration(&configs.static_text("group.consumer.migration.policy")),
         ..ConsumerSettings::default()
     };
-    ConsumerConfigs { all, groups: own(image, of_group) }
+    ConsumerConfigs { all, groups: overrides(image, parse_overrides) }
 }
 
 /// Returns the streams group defaults and per-group overrides.
 pub(super) fn streams(configs: &Configs, image: &MetadataImage) -> StreamsConfigs {
-    let settings = |own: Option<&ConfigMap>| {
-        let value = |what: &str| {
-            let own = own.and_then(|own| own.get(&*format!("streams.{what}"))?.trim().parse().ok());
-            let all = configs.broker_long(image, &format!("group.streams.{what}"));
-            let value = own.unwrap_or(i32::try_from(all).unwrap_or(i32::MAX));
+    let settings = |overrides: Option<&ConfigMap>| {
+        let value = |setting: &str| {
+            let overrides = overrides.and_then(|overrides| {
+                overrides.get(&*format!("streams.{setting}"))?.trim().parse().ok()
+            });
+            let all = configs.broker_long(image, &format!("group.streams.{setting}"));
+            let value = overrides.unwrap_or(i32::try_from(all).unwrap_or(i32::MAX));
             // Clamp, because the bounds may have narrowed since the override was set.
-            within(value, &limits(configs, "streams", what))
+            clamp(value, &limits(configs, "streams", setting))
         };
-        let ms = |what: &str| u64::try_from(value(what)).unwrap_or(0);
+        let ms = |setting: &str| u64::try_from(value(setting)).unwrap_or(0);
         StreamsSettings {
             session_timeout_ms: ms("session.timeout.ms"),
             heartbeat_interval_ms: value("heartbeat.interval.ms"),
@@ -103,12 +107,15 @@ pub(super) fn streams(configs: &Configs, image: &MetadataImage) -> StreamsConfig
             max_size: size(configs, "group.streams.max.size"),
         }
     };
-    StreamsConfigs { all: settings(None), groups: own(image, |own| settings(Some(own))) }
+    StreamsConfigs {
+        all: settings(None),
+        groups: overrides(image, |overrides| settings(Some(overrides))),
+    }
 }
 
 /// Returns the allowed range of a group override.
-fn limits(configs: &Configs, protocol: &str, what: &str) -> RangeInclusive<i32> {
-    let Some((min, max)) = limit_keys(protocol, what) else { return 0..=i32::MAX };
+fn limits(configs: &Configs, protocol: &str, setting: &str) -> RangeInclusive<i32> {
+    let Some((min, max)) = limit_keys(protocol, setting) else { return 0..=i32::MAX };
     min.map_or(0, |min| int(configs, &min))..=int(configs, &max)
 }
 
@@ -126,7 +133,7 @@ fn assignors(list: &str) -> Vec<Assignor> {
 /// Looks up an assignor by short name or Kafka class name.
 fn assignor(name: &str) -> Option<Assignor> {
     let class =
-        name.strip_prefix(KAFKAS_ASSIGNORS).and_then(|class| class.strip_suffix("Assignor"));
+        name.strip_prefix(KAFKA_ASSIGNOR_PACKAGE).and_then(|class| class.strip_suffix("Assignor"));
     Assignor::named(&class.map_or(name.to_owned(), str::to_ascii_lowercase))
 }
 
@@ -140,15 +147,20 @@ fn migration(policy: &str) -> Migration {
 }
 
 /// Returns the overrides by group id.
-fn own<T>(image: &MetadataImage, of_group: impl Fn(&ConfigMap) -> T) -> HashMap<Str, T> {
+fn overrides<T>(
+    image: &MetadataImage,
+    parse_overrides: impl Fn(&ConfigMap) -> T,
+) -> HashMap<Str, T> {
     let groups = image.configured_resources().filter_map(|resource| match resource {
-        ConfigResource::Group(id) => Some((Str::copy(id), of_group(image.configs(resource)?))),
+        ConfigResource::Group(id) => {
+            Some((Str::copy(id), parse_overrides(image.configs(resource)?)))
+        }
         _ => None,
     });
     groups.collect()
 }
 
-fn of_group(configs: &ConfigMap) -> GroupConfigs {
+fn parse_overrides(configs: &ConfigMap) -> GroupConfigs {
     let ms = |key: &str| configs.get(key)?.trim().parse().ok();
     GroupConfigs {
         session_timeout_ms: ms("consumer.session.timeout.ms"),
@@ -157,7 +169,7 @@ fn of_group(configs: &ConfigMap) -> GroupConfigs {
     }
 }
 
-fn within(ms: i32, allowed: &RangeInclusive<i32>) -> i32 {
+fn clamp(ms: i32, allowed: &RangeInclusive<i32>) -> i32 {
     ms.max(*allowed.start()).min(*allowed.end())
 }
 
@@ -169,7 +181,7 @@ fn size(configs: &Configs, key: &str) -> usize {
     usize::try_from(configs.static_long(key)).unwrap_or(usize::MAX)
 }
 
-fn at_least_0(configs: &Configs, key: &str) -> u64 {
+fn non_negative(configs: &Configs, key: &str) -> u64 {
     u64::try_from(configs.static_long(key)).unwrap_or(0)
 }
 
@@ -206,7 +218,7 @@ mod tests {
                 "org.apache.kafka.coordinator.group.assignor.RangeAssignor,x",
             ),
         ]);
-        warn_of_contradictions(&configs);
+        warn_about_conflicts(&configs);
         let mut image = MetadataImage::default();
         let group = ConfigResource::Group("g".into());
         for (resource, key, value) in [
@@ -221,7 +233,8 @@ mod tests {
         assert_eq!(all.heartbeat_interval_ms, 5_000, "not below the minimum");
         assert_eq!((all.max_size, all.assignment_interval_ms), (3, 7));
         assert_eq!((all.migration, all.assignors), (Migration::Upgrade, vec![Assignor::Range]));
-        let own = GroupConfigs { session_timeout_ms: Some(50_000), ..GroupConfigs::default() };
-        assert_eq!(groups, HashMap::from([("g".into(), own)]));
+        let overrides =
+            GroupConfigs { session_timeout_ms: Some(50_000), ..GroupConfigs::default() };
+        assert_eq!(groups, HashMap::from([("g".into(), overrides)]));
     }
 }

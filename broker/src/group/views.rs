@@ -60,17 +60,18 @@ impl GroupCoordinator {
     /// COORDINATOR_LOAD_IN_PROGRESS, with a partial list, if some partitions are loading.
     pub(crate) fn list(&self) -> (ErrorCode, Vec<GroupListing>) {
         let mut groups = Vec::new();
-        let mut all = true;
+        let mut is_complete = true;
         for slot in self.inner.slots.all() {
             match &*slot.state.lock() {
                 SlotState::Ready(coordinator) | SlotState::ReadOnly(coordinator) => {
                     groups.extend(coordinator.cells().map(listing));
                 }
-                SlotState::Loading | SlotState::Failing => all = false,
-                SlotState::Gone => {}
+                SlotState::Loading | SlotState::Failing => is_complete = false,
+                SlotState::Resigned => {}
             }
         }
-        let error = if all { ErrorCode::NONE } else { ErrorCode::COORDINATOR_LOAD_IN_PROGRESS };
+        let error =
+            if is_complete { ErrorCode::NONE } else { ErrorCode::COORDINATOR_LOAD_IN_PROGRESS };
         groups.sort_by(|a, b| a.group_id.cmp(&b.group_id));
         (error, groups)
     }
@@ -78,8 +79,8 @@ impl GroupCoordinator {
 
 fn listing(cell: &Cell) -> GroupListing {
     let group = &cell.group;
-    let consumers = cell.consumer_group().map(|of| (CONSUMER, of.state().name()));
-    let streams = cell.streams_group().map(|of| (STREAMS, of.state().name()));
+    let consumers = cell.consumer_group().map(|group| (CONSUMER, group.state().name()));
+    let streams = cell.streams_group().map(|group| (STREAMS, group.state().name()));
     if let Some((kind, state)) = consumers.or(streams) {
         return GroupListing {
             group_id: group.id().clone(),

@@ -13,10 +13,10 @@ use super::log::{CoordinatorLog, Leadership};
 use super::slots::Slot;
 
 /// Initial retry delay, doubled on each failure up to the maximum.
-const FIRST_PAUSE: Duration = Duration::from_millis(50);
-const LONGEST_PAUSE: Duration = Duration::from_secs(10);
+const MIN_BACKOFF: Duration = Duration::from_millis(50);
+const MAX_BACKOFF: Duration = Duration::from_secs(10);
 /// Maximum skipped records logged per partition. All are counted.
-const NAMED_SKIPPED: usize = 10;
+const MAX_LOGGED_SKIPS: usize = 10;
 
 #[derive(Debug, Error)]
 pub(crate) enum LoadError {
@@ -31,14 +31,14 @@ pub(crate) enum LoadError {
 }
 
 /// State built by replaying a partition.
-pub(crate) trait Replayed: Send + 'static {
+pub(crate) trait Replayer: Send + 'static {
     type Error: std::error::Error;
 
     /// Applies a batch's readable records and returns errors for the rest.
     fn batch(&mut self, batch: &Batch) -> Vec<Self::Error>;
 
     /// Whether the batch, and not only a record, cannot be read.
-    fn concerns_batch(error: &Self::Error) -> bool;
+    fn is_batch_error(error: &Self::Error) -> bool;
 }
 
 /// Retry state for loading. Retries last as long as the leadership, since no other broker can serve
@@ -50,37 +50,42 @@ pub(crate) struct Retries {
 
 impl Default for Retries {
     fn default() -> Self {
-        Self { backoff: Backoff::new(FIRST_PAUSE, LONGEST_PAUSE) }
+        Self { backoff: Backoff::new(MIN_BACKOFF, MAX_BACKOFF) }
     }
 }
 
 impl Retries {
     /// Waits for the next attempt; `false` when the partition is not led any more.
-    pub(crate) async fn wait<C>(&mut self, slot: &Slot<C>, what: &str, error: &LoadError) -> bool {
-        if slot.is_gone() {
+    pub(crate) async fn wait<C>(
+        &mut self,
+        slot: &Slot<C>,
+        description: &str,
+        error: &LoadError,
+    ) -> bool {
+        if slot.is_resigned() {
             return false;
         }
         slot.fail();
-        let (partition, pause) = (slot.led.partition, self.backoff.next_delay());
-        tracing::warn!(partition, %error, "cannot load {what}; trying again in {pause:?}");
-        tokio::time::sleep(pause).await;
+        let (partition, delay) = (slot.leadership.partition, self.backoff.next_delay());
+        tracing::warn!(partition, %error, "cannot load {description}; trying again in {delay:?}");
+        tokio::time::sleep(delay).await;
         true
     }
 }
 
 /// Waits until the previous leader's writes are committed and can no longer be lost. Runs
-/// `meanwhile` after the given delay.
+/// `on_timeout` after the given delay.
 pub(crate) async fn wait_until_committed(
     log: &dyn CoordinatorLog,
-    led: Leadership,
+    leadership: Leadership,
     max_wait: Duration,
-    meanwhile: impl Future<Output = Result<(), LoadError>>,
+    on_timeout: impl Future<Output = Result<(), LoadError>>,
 ) -> Result<(), LoadError> {
-    let mut committed = log.wait_until_committed(led).map_err(LoadError::Partition)?;
+    let mut committed = log.wait_until_committed(leadership).map_err(LoadError::Partition)?;
     let result = match tokio::time::timeout(max_wait, &mut committed).await {
         Ok(result) => result,
         Err(_) => {
-            meanwhile.await?;
+            on_timeout.await?;
             committed.await
         }
     };
@@ -88,43 +93,43 @@ pub(crate) async fn wait_until_committed(
 }
 
 /// Replays all records in chunks of about `bytes`. Also returns the number skipped.
-pub(crate) async fn read<R: Replayed>(
+pub(crate) async fn read<R: Replayer>(
     log: &Arc<dyn CoordinatorLog>,
-    led: Leadership,
+    leadership: Leadership,
     bytes: usize,
-    replayed: R,
+    replayer: R,
 ) -> Result<(R, u64), LoadError> {
     let log = Arc::clone(log);
-    let read = move || read_blocking(&*log, led, bytes, replayed);
+    let read = move || read_blocking(&*log, leadership, bytes, replayer);
     tokio::task::spawn_blocking(read).await.map_err(|_| LoadError::Thread)?
 }
 
-fn read_blocking<R: Replayed>(
+fn read_blocking<R: Replayer>(
     log: &dyn CoordinatorLog,
-    led: Leadership,
+    leadership: Leadership,
     bytes: usize,
-    mut replayed: R,
+    mut replayer: R,
 ) -> Result<(R, u64), LoadError> {
     let (mut offset, mut skipped) = (0, 0);
     loop {
-        let bytes = log.read(led, offset, bytes).map_err(LoadError::Partition)?;
+        let bytes = log.read(leadership, offset, bytes).map_err(LoadError::Partition)?;
         let before = offset;
         for batch in batches(bytes) {
             let batch = batch?;
             offset = batch.header().next_offset();
-            let errors = replayed.batch(&batch);
+            let errors = replayer.batch(&batch);
             // Skip an undecodable batch if it is intact, since retrying cannot help. A corrupt one
             // may be intact on another replica.
-            if errors.iter().any(R::concerns_batch) {
+            if errors.iter().any(R::is_batch_error) {
                 batch.verify_crc()?;
             }
-            for error in errors.iter().take(NAMED_SKIPPED.saturating_sub(skipped)) {
-                tracing::warn!(partition = led.partition, %error, "skipping data that was not written by a coordinator");
+            for error in errors.iter().take(MAX_LOGGED_SKIPS.saturating_sub(skipped)) {
+                tracing::warn!(partition = leadership.partition, %error, "skipping data that was not written by a coordinator");
             }
             skipped += errors.len();
         }
         if offset == before {
-            return Ok((replayed, skipped as u64));
+            return Ok((replayer, skipped as u64));
         }
     }
 }

@@ -31,7 +31,7 @@ pub(crate) trait CoordinatorLog: Send + Sync + Debug {
     /// neither open nor verified.
     fn append(
         &self,
-        led: Leadership,
+        leadership: Leadership,
         batch: Bytes,
         verification: Option<Verification>,
         now_ms: i64,
@@ -44,9 +44,9 @@ pub(crate) trait CoordinatorLog: Send + Sync + Debug {
     /// If the partition is not led here or has a newer producer epoch.
     fn begin_verification(
         &self,
-        led: Leadership,
+        leadership: Leadership,
         producer: TransactionalProducer,
-        is_epoch_raised: bool,
+        supports_epoch_bump: bool,
         now_ms: i64,
     ) -> Result<Option<Verification>, ErrorCode>;
 
@@ -54,20 +54,20 @@ pub(crate) trait CoordinatorLog: Send + Sync + Debug {
     ///
     /// # Errors
     /// If this leadership has ended.
-    fn wait_until_committed(&self, led: Leadership) -> Result<Committed, ErrorCode>;
+    fn wait_until_committed(&self, leadership: Leadership) -> Result<Committed, ErrorCode>;
 
     /// Returns the high watermark.
     ///
     /// # Errors
     /// If the partition is not hosted here.
-    fn committed_end(&self, led: Leadership) -> Result<i64, ErrorCode>;
+    fn committed_end(&self, leadership: Leadership) -> Result<i64, ErrorCode>;
 
     /// Reads about `bytes` from `offset`, including uncommitted batches. Empty at the log end. May
     /// block.
     ///
     /// # Errors
     /// If this leadership has ended or the read fails.
-    fn read(&self, led: Leadership, offset: i64, bytes: usize) -> Result<Bytes, ErrorCode>;
+    fn read(&self, leadership: Leadership, offset: i64, bytes: usize) -> Result<Bytes, ErrorCode>;
 }
 
 pub(crate) struct Appended {
@@ -82,51 +82,51 @@ pub(crate) type Committed = Pin<Box<dyn Future<Output = Result<(), ErrorCode>> +
 impl CoordinatorLog for Partitions {
     fn append(
         &self,
-        led: Leadership,
+        leadership: Leadership,
         batch: Bytes,
         verification: Option<Verification>,
         now_ms: i64,
     ) -> Result<Appended, ErrorCode> {
         let batch = Batch::parse(&batch).map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)?;
         let wait = CommitWait::new();
-        let accepted = hosted(self, led)?
-            .append_own(&batch, led.epoch, verification, &wait, now_ms)
-            .map_err(|refusal| refusal.code)?;
-        Ok(Appended { base_offset: accepted.base_offset, committed: end_of(wait) })
+        let accepted = hosted(self, leadership)?
+            .append_local(&batch, leadership.epoch, verification, &wait, now_ms)
+            .map_err(|error| error.code)?;
+        Ok(Appended { base_offset: accepted.base_offset, committed: into_future(wait) })
     }
 
     fn begin_verification(
         &self,
-        led: Leadership,
+        leadership: Leadership,
         producer: TransactionalProducer,
-        is_epoch_raised: bool,
+        supports_epoch_bump: bool,
         now_ms: i64,
     ) -> Result<Option<Verification>, ErrorCode> {
         let TransactionalProducer { id, epoch } = producer;
-        hosted(self, led)?.begin_verification(id, epoch, 0, is_epoch_raised, now_ms)
+        hosted(self, leadership)?.begin_verification(id, epoch, 0, supports_epoch_bump, now_ms)
     }
 
-    fn wait_until_committed(&self, led: Leadership) -> Result<Committed, ErrorCode> {
-        Ok(end_of(hosted(self, led)?.wait_until_committed(led.epoch)?))
+    fn wait_until_committed(&self, leadership: Leadership) -> Result<Committed, ErrorCode> {
+        Ok(into_future(hosted(self, leadership)?.wait_until_committed(leadership.epoch)?))
     }
 
-    fn committed_end(&self, led: Leadership) -> Result<i64, ErrorCode> {
-        Ok(hosted(self, led)?.high_watermark())
+    fn committed_end(&self, leadership: Leadership) -> Result<i64, ErrorCode> {
+        Ok(hosted(self, leadership)?.high_watermark())
     }
 
-    fn read(&self, led: Leadership, offset: i64, bytes: usize) -> Result<Bytes, ErrorCode> {
-        let partition = hosted(self, led)?;
-        partition.read_own(offset.max(partition.start_offset()), bytes, led.epoch)
+    fn read(&self, leadership: Leadership, offset: i64, bytes: usize) -> Result<Bytes, ErrorCode> {
+        let partition = hosted(self, leadership)?;
+        partition.read_local(offset.max(partition.start_offset()), bytes, leadership.epoch)
     }
 }
 
-fn hosted(partitions: &Partitions, led: Leadership) -> Result<Arc<Partition>, ErrorCode> {
+fn hosted(partitions: &Partitions, leadership: Leadership) -> Result<Arc<Partition>, ErrorCode> {
     let view = partitions.view();
-    let topic = view.by_id(&led.topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
-    topic.partition(led.partition).cloned()
+    let topic = view.by_id(&leadership.topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
+    topic.partition(leadership.partition).cloned()
 }
 
-fn end_of(wait: Arc<CommitWait>) -> Committed {
+fn into_future(wait: Arc<CommitWait>) -> Committed {
     Box::pin(async move { wait.ended().await.all() })
 }
 
@@ -195,9 +195,9 @@ mod tests {
         for topic in [OFFSETS_TOPIC, "__transaction_state", "__share_group_state"] {
             let dir = tempfile::tempdir().unwrap();
             let partition = leading(&dir, topic, 0).get(topic, 0).unwrap();
-            let refused =
+            let rejected =
                 partition.append(Some(&tombstone()), Produce::default(), None, 0).unwrap_err();
-            assert_eq!(refused.code, ErrorCode::INVALID_TOPIC_EXCEPTION);
+            assert_eq!(rejected.code, ErrorCode::INVALID_TOPIC_EXCEPTION);
             assert_eq!(partition.start_offset(), partition.high_watermark());
         }
     }
@@ -206,21 +206,33 @@ mod tests {
     fn rejects_write_from_stale_leadership() {
         let dir = tempfile::tempdir().unwrap();
         let (partitions, batch) = (leading(&dir, OFFSETS_TOPIC, 7), tombstone());
-        let led = Leadership { topic_id: TOPIC, partition: 0, epoch: 7 };
+        let leadership = Leadership { topic_id: TOPIC, partition: 0, epoch: 7 };
         let table = [
-            (led, None),
-            (Leadership { epoch: 6, ..led }, Some(ErrorCode::FENCED_LEADER_EPOCH)),
-            (Leadership { epoch: 8, ..led }, Some(ErrorCode::UNKNOWN_LEADER_EPOCH)),
+            (leadership, None),
+            (Leadership { epoch: 6, ..leadership }, Some(ErrorCode::FENCED_LEADER_EPOCH)),
+            (Leadership { epoch: 8, ..leadership }, Some(ErrorCode::UNKNOWN_LEADER_EPOCH)),
             (
-                Leadership { topic_id: Uuid([2; 16]), ..led },
+                Leadership { topic_id: Uuid([2; 16]), ..leadership },
                 Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
             ),
         ];
-        for (led, want) in table {
-            let appended = CoordinatorLog::append(&partitions, led, batch.clone(), None, 0);
-            assert_eq!(appended.map(|appended| appended.base_offset).err(), want, "{led:?}");
-            assert_eq!(partitions.wait_until_committed(led).err(), want, "{led:?}");
-            assert_eq!(CoordinatorLog::read(&partitions, led, 1, 1).err(), want, "{led:?}");
+        for (leadership, expected) in table {
+            let appended = CoordinatorLog::append(&partitions, leadership, batch.clone(), None, 0);
+            assert_eq!(
+                appended.map(|appended| appended.base_offset).err(),
+                expected,
+                "{leadership:?}"
+            );
+            assert_eq!(
+                partitions.wait_until_committed(leadership).err(),
+                expected,
+                "{leadership:?}"
+            );
+            assert_eq!(
+                CoordinatorLog::read(&partitions, leadership, 1, 1).err(),
+                expected,
+                "{leadership:?}"
+            );
         }
     }
 }

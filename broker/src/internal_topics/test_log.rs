@@ -78,7 +78,7 @@ impl TestLog {
     }
 
     /// Returns whether a caller is waiting for a commit.
-    pub(crate) fn is_waited_for(&self) -> bool {
+    pub(crate) fn has_waiters(&self) -> bool {
         self.committed.receiver_count() > 0
     }
 }
@@ -86,13 +86,13 @@ impl TestLog {
 impl CoordinatorLog for TestLog {
     fn append(
         &self,
-        led: Leadership,
+        leadership: Leadership,
         batch: Bytes,
         _: Option<Verification>,
         _: i64,
     ) -> Result<Appended, ErrorCode> {
         let base_offset = self.push(&batch);
-        Ok(Appended { base_offset, committed: self.wait_until_committed(led)? })
+        Ok(Appended { base_offset, committed: self.wait_until_committed(leadership)? })
     }
 
     fn begin_verification(

@@ -23,10 +23,10 @@ use crate::partition::Partitions;
 /// The broker config that limits the number of series.
 pub(crate) const LIMIT_CONFIG: &str = "group.lag.metrics.max.partitions";
 /// Minimum pause between measurements.
-const MIN_PAUSE: Duration = Duration::from_secs(1);
+const MIN_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause is also this multiple of the last measurement's duration, which bounds the share of
 /// time spent measuring however often the broker is scraped.
-const PAUSE_FACTOR: u32 = 10;
+const INTERVAL_FACTOR: u32 = 10;
 /// Age at which a measurement is no longer exported.
 const MAX_AGE: Duration = Duration::from_secs(150);
 
@@ -51,7 +51,7 @@ pub(crate) struct LagMetrics {
 struct Measurement {
     text: String,
     finished: Instant,
-    pause: Duration,
+    interval: Duration,
 }
 
 impl LagMetrics {
@@ -62,15 +62,15 @@ impl LagMetrics {
             *self.latest.lock() = None;
             return;
         }
-        if self.latest.lock().as_ref().is_some_and(|last| last.finished.elapsed() < last.pause) {
+        if self.latest.lock().as_ref().is_some_and(|last| last.finished.elapsed() < last.interval) {
             return;
         }
         let started = Instant::now();
         let positions = positions::collect(&sources).await;
         let measure = move || {
             let text = reporter.report(&positions, &*sources.clock).to_string();
-            let pause = (started.elapsed() * PAUSE_FACTOR).clamp(MIN_PAUSE, MAX_AGE / 3);
-            *self.latest.lock() = Some(Measurement { text, finished: Instant::now(), pause });
+            let interval = (started.elapsed() * INTERVAL_FACTOR).clamp(MIN_INTERVAL, MAX_AGE / 3);
+            *self.latest.lock() = Some(Measurement { text, finished: Instant::now(), interval });
         };
         tokio::task::spawn_blocking(measure).await.ok();
     }

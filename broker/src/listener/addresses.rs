@@ -17,15 +17,15 @@ const RETRY_AFTER: Duration = Duration::from_secs(30);
 pub(super) struct Addresses {
     /// The value that was read last.
     value: String,
-    most: HashMap<IpAddr, usize>,
+    max_connections: HashMap<IpAddr, usize>,
     /// When to retry unresolved names.
     retry_at: Option<Instant>,
 }
 
 impl Addresses {
-    /// The limit of an address, or `otherwise`.
-    pub(super) fn most(&self, ip: IpAddr, otherwise: usize) -> usize {
-        self.most.get(&ip).copied().unwrap_or(otherwise)
+    /// The limit of an address, or `default`.
+    pub(super) fn max_connections(&self, ip: IpAddr, default: usize) -> usize {
+        self.max_connections.get(&ip).copied().unwrap_or(default)
     }
 
     /// Reads the value if it has changed. Names are looked up until they are found, and not again,
@@ -38,17 +38,19 @@ impl Addresses {
         self.retry_at = None;
         if !is_same {
             value.clone_into(&mut self.value);
-            self.most.clear();
+            self.max_connections.clear();
         }
-        for (host, most) in list_items(value).filter_map(host_and_number) {
+        for (host, max_connections) in list_items(value).filter_map(parse_override) {
             if let Ok(ip) = host.parse::<IpAddr>() {
-                self.most.insert(ip.to_canonical(), most);
+                self.max_connections.insert(ip.to_canonical(), max_connections);
                 continue;
             }
             let found = tokio::time::timeout(LOOKUP_TIMEOUT, tokio::net::lookup_host((host, 0)));
             match found.await {
                 Ok(Ok(found)) => {
-                    self.most.extend(found.map(|address| (address.ip().to_canonical(), most)));
+                    self.max_connections.extend(
+                        found.map(|address| (address.ip().to_canonical(), max_connections)),
+                    );
                 }
                 Ok(Err(_)) | Err(_) => {
                     self.retry_at = Some(Instant::now() + RETRY_AFTER);
@@ -64,7 +66,7 @@ impl Addresses {
 }
 
 /// `host:number`; an IPv6 address may be in brackets.
-fn host_and_number(item: &str) -> Option<(&str, usize)> {
+fn parse_override(item: &str) -> Option<(&str, usize)> {
     let (host, number) = item.rsplit_once(':')?;
     let host = host.trim().trim_start_matches('[').trim_end_matches(']');
     Some((host, number.trim().parse().ok()?))
@@ -78,12 +80,13 @@ mod tests {
     async fn applies_per_address_overrides() {
         let mut addresses = Addresses::default();
         addresses.read("10.0.0.1:7, [::1]:8,::2:9").await;
-        let most = |addresses: &Addresses, ip: &str| addresses.most(ip.parse().unwrap(), 5);
-        assert_eq!(most(&addresses, "10.0.0.1"), 7);
-        assert_eq!(most(&addresses, "::1"), 8);
-        assert_eq!(most(&addresses, "::2"), 9);
-        assert_eq!(most(&addresses, "10.0.0.2"), 5);
+        let max_connections =
+            |addresses: &Addresses, ip: &str| addresses.max_connections(ip.parse().unwrap(), 5);
+        assert_eq!(max_connections(&addresses, "10.0.0.1"), 7);
+        assert_eq!(max_connections(&addresses, "::1"), 8);
+        assert_eq!(max_connections(&addresses, "::2"), 9);
+        assert_eq!(max_connections(&addresses, "10.0.0.2"), 5);
         addresses.read("").await;
-        assert_eq!(most(&addresses, "10.0.0.1"), 5);
+        assert_eq!(max_connections(&addresses, "10.0.0.1"), 5);
     }
 }

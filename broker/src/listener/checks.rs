@@ -26,11 +26,11 @@ pub(super) fn check(layout: &Layout, roles: Roles) -> Result<(), String> {
 /// Two listeners may share a port only if one has an IPv4 address and the other an IPv6 address.
 fn check_ports(listeners: &[Entry]) -> Result<(), String> {
     let is_v4 = |entry: &Entry| entry.host.parse::<IpAddr>().ok().map(|ip| ip.is_ipv4());
-    for (at, one) in listeners.iter().enumerate().filter(|(_, entry)| entry.port != 0) {
-        for other in listeners.iter().take(at).filter(|other| other.port == one.port) {
-            if is_v4(one).zip(is_v4(other)).is_none_or(|(one, other)| one == other) {
-                let (port, one, other) = (one.port, &one.name, &other.name);
-                return Err(format!("listeners: {other} and {one} have the same port, {port}"));
+    for (at, first) in listeners.iter().enumerate().filter(|(_, entry)| entry.port != 0) {
+        for second in listeners.iter().take(at).filter(|second| second.port == first.port) {
+            if is_v4(first).zip(is_v4(second)).is_none_or(|(first, second)| first == second) {
+                let (port, first, second) = (first.port, &first.name, &second.name);
+                return Err(format!("listeners: {second} and {first} have the same port, {port}"));
             }
         }
     }
@@ -39,7 +39,7 @@ fn check_ports(listeners: &[Entry]) -> Result<(), String> {
 
 fn check_roles(layout: &Layout, roles: Roles) -> Result<(), String> {
     let inter_broker = &layout.inter_broker;
-    if roles.broker && layout.is_of_controllers(inter_broker) {
+    if roles.broker && layout.is_controller_listener(inter_broker) {
         return Err(format!(
             "{inter_broker} is the inter-broker listener, so controller.listener.names must not have it"
         ));
@@ -51,12 +51,12 @@ fn check_roles(layout: &Layout, roles: Roles) -> Result<(), String> {
         ));
     }
     for Entry { name, .. } in &layout.listeners {
-        if !roles.controller && layout.is_of_controllers(name) {
+        if !roles.controller && layout.is_controller_listener(name) {
             return Err(format!(
                 "listeners has the controller listener {name}, but process.roles does not have controller"
             ));
         }
-        if !roles.broker && !layout.is_of_controllers(name) && name != primary {
+        if !roles.broker && !layout.is_controller_listener(name) && name != primary {
             return Err(format!(
                 "listeners has {name}, but a controller-only node may have only the listeners in \
                  controller.listener.names"
@@ -79,22 +79,25 @@ mod tests {
     use super::*;
 
     const BOTH: Roles = Roles { broker: true, controller: true };
-    const KAFKAS: &str =
+    const KAFKA_DEFAULTS: &str =
         "listeners=PLAINTEXT://:9092,CONTROLLER://:9093 controller.listener.names=CONTROLLER";
 
     fn layout(lines: &str, roles: Roles) -> Result<Option<Layout>, String> {
         let pairs = lines.split(' ').filter_map(|line| line.split_once('='));
-        Layout::of(&pairs.map(|(key, value)| (key.into(), value.into())).collect(), roles)
+        Layout::from_properties(
+            &pairs.map(|(key, value)| (key.into(), value.into())).collect(),
+            roles,
+        )
     }
 
     #[test]
     fn plain_listeners_are_used_only_on_request() {
         assert_eq!(layout("", BOTH), Ok(None));
-        assert_eq!(layout(KAFKAS, BOTH), Ok(None));
+        assert_eq!(layout(KAFKA_DEFAULTS, BOTH), Ok(None));
         assert_eq!(layout("listeners=INTERNAL://:9092", BOTH), Ok(None));
         assert!(layout("listeners=INTERNAL://:9092 ssl.keystore.type=PEM", BOTH).is_err());
-        let asked = layout(&format!("{KAFKAS} plaintext.listeners.enable=true"), BOTH);
-        assert_eq!(asked.unwrap().unwrap().listeners.len(), 2);
+        let requested = layout(&format!("{KAFKA_DEFAULTS} plaintext.listeners.enable=true"), BOTH);
+        assert_eq!(requested.unwrap().unwrap().listeners.len(), 2);
         let alone = layout("security.inter.broker.protocol=SSL", BOTH).unwrap().unwrap();
         assert_eq!(alone.protocol(alone.primary(BOTH)), SecurityProtocol::Ssl);
     }
@@ -120,7 +123,7 @@ mod tests {
             let error = layout(&format!("{ssl} {lines}"), roles).unwrap_err();
             assert!(error.contains(expected), "{lines}: {error}");
         }
-        let twins = format!("{ssl} listeners=SSL://127.0.0.1:1,C://[::1]:1");
-        assert!(layout(&twins, BOTH).is_ok());
+        let dual_stack = format!("{ssl} listeners=SSL://127.0.0.1:1,C://[::1]:1");
+        assert!(layout(&dual_stack, BOTH).is_ok());
     }
 }

@@ -45,13 +45,13 @@ impl Default for Layout {
 impl Layout {
     /// Reads the properties; `None` where their listeners are not used, see
     /// [`PLAINTEXT_LISTENERS`].
-    pub(super) fn of(
+    pub(super) fn from_properties(
         properties: &BTreeMap<String, String>,
         roles: Roles,
     ) -> Result<Option<Self>, String> {
         let text = |key: &str| properties.get(key).map_or("", |value| value.trim());
-        let is_asked_for = text(PLAINTEXT_LISTENERS).eq_ignore_ascii_case("true");
-        if !is_asked_for && !speak_of_protection(properties) {
+        let is_enabled = text(PLAINTEXT_LISTENERS).eq_ignore_ascii_case("true");
+        if !is_enabled && !mentions_security(properties) {
             return Ok(None);
         }
         let inter_broker = [text(INTER_BROKER_NAME), text(INTER_BROKER_PROTOCOL)];
@@ -61,9 +61,9 @@ impl Layout {
         if let Some(name) = named {
             layout.inter_broker = name.to_ascii_uppercase();
         }
-        layout.protocols = layout.protocols_of(text("listeners"), text(MAP))?;
-        let is_plain = layout.protocols.values().all(|of| *of == SecurityProtocol::Plaintext);
-        if is_plain && !is_asked_for {
+        layout.protocols = layout.resolve_protocols(text("listeners"), text(MAP))?;
+        let is_plain = layout.protocols.values().all(|item| *item == SecurityProtocol::Plaintext);
+        if is_plain && !is_enabled {
             return Ok(None);
         }
         if inter_broker.iter().all(|name| !name.is_empty()) {
@@ -76,7 +76,7 @@ impl Layout {
     }
 
     /// The protocol of each name that is used.
-    fn protocols_of(
+    fn resolve_protocols(
         &self,
         listeners: &str,
         map: &str,
@@ -84,16 +84,17 @@ impl Layout {
         let map = syntax::protocols(map)?;
         let mut used: Vec<String> = syntax::names(listeners).collect();
         used.extend(self.controllers.iter().chain([&self.inter_broker]).cloned());
-        let known = |name: &str| map.get(name).copied().or_else(|| SecurityProtocol::named(name));
+        let protocol_for =
+            |name: &str| map.get(name).copied().or_else(|| SecurityProtocol::named(name));
         // As in Kafka, a controller listener needs no map as long as nothing else is protected.
         let is_plain = map.is_empty()
             && used
                 .iter()
-                .filter_map(|name| known(name))
-                .all(|of| of == SecurityProtocol::Plaintext);
+                .filter_map(|name| protocol_for(name))
+                .all(|item| item == SecurityProtocol::Plaintext);
         let protocol = |name: &String| {
-            let by_default = is_plain && self.controllers.contains(name);
-            match known(name).or(by_default.then_some(SecurityProtocol::Plaintext)) {
+            let is_default = is_plain && self.controllers.contains(name);
+            match protocol_for(name).or(is_default.then_some(SecurityProtocol::Plaintext)) {
                 Some(protocol) => Ok((name.clone(), protocol)),
                 None => Err(format!("{MAP} has no security protocol for the listener {name}")),
             }
@@ -115,14 +116,14 @@ impl Layout {
         self.listeners.iter().find(|entry| entry.name == name)
     }
 
-    pub(super) fn is_of_controllers(&self, name: &str) -> bool {
-        self.controllers.iter().any(|of| of == name)
+    pub(super) fn is_controller_listener(&self, name: &str) -> bool {
+        self.controllers.iter().any(|item| item == name)
     }
 }
 
 /// Returns whether any key or listener value mentions SSL or SASL. If so, a missing protocol may be
 /// a mistake.
-fn speak_of_protection(properties: &BTreeMap<String, String>) -> bool {
+fn mentions_security(properties: &BTreeMap<String, String>) -> bool {
     let keys =
         ["listeners", "controller.listener.names", MAP, INTER_BROKER_NAME, INTER_BROKER_PROTOCOL];
     let texts = properties.keys().chain(keys.iter().filter_map(|key| properties.get(*key)));

@@ -11,15 +11,15 @@ use crate::config::Configs;
 /// Hard limit on concurrent connections.
 const MAX_CONNECTIONS: usize = 100_000;
 /// Connections beyond `max.connections` reserved for controller and replication traffic.
-const FOR_NODES: usize = 1_000;
+const RESERVED_FOR_NODES: usize = 1_000;
 /// Connections per node address that are exempt from limits. Further ones count as clients.
-const PER_NODE: usize = 100;
+const MAX_PER_NODE: usize = 100;
 /// The burst window of the rate limit.
 const BURST_US: u64 = 1_000_000;
 /// Maximum throttle delay. Beyond it the connection is rejected, as the client would time out.
-const LONGEST_WAIT_US: u64 = 10_000_000;
+const MAX_WAIT_US: u64 = 10_000_000;
 /// Minimum interval between log messages about rejected connections.
-const REPORT_EVERY_US: u64 = 60_000_000;
+const LOG_INTERVAL_US: u64 = 60_000_000;
 
 /// The effective connection limits.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -43,7 +43,7 @@ impl Default for ConnectionLimits {
 
 impl ConnectionLimits {
     /// Reads one listener's limits.
-    pub(super) fn of_listener(properties: &Properties) -> Self {
+    pub(super) fn for_listener(properties: &Properties) -> Self {
         let positive = |key: &str| {
             properties.get(key)?.trim().parse::<usize>().ok().filter(|number| *number > 0)
         };
@@ -75,7 +75,7 @@ impl ConnectionLimits {
     }
 
     /// Reads the broker-wide limits.
-    pub(crate) fn of(configs: &Configs, image: &MetadataImage) -> Self {
+    pub(crate) fn from_configs(configs: &Configs, image: &MetadataImage) -> Self {
         // An earlier release accepted 0 for these and ignored it.
         let positive = |key: &str| {
             u64::try_from(configs.broker_long(image, key)).ok().filter(|number| *number > 0)
@@ -83,10 +83,10 @@ impl ConnectionLimits {
         let count = |key: &str| positive(key).and_then(|number| usize::try_from(number).ok());
         let overrides = configs.broker(image, "max.connections.per.ip.overrides");
         let overrides = overrides.unwrap_or_default();
-        let others = if overrides.trim().is_empty() { usize::MAX } else { 0 };
+        let default_per_ip = if overrides.trim().is_empty() { usize::MAX } else { 0 };
         Self {
             all: count("max.connections").unwrap_or(MAX_CONNECTIONS).min(MAX_CONNECTIONS),
-            per_ip: count("max.connections.per.ip").unwrap_or(others),
+            per_ip: count("max.connections.per.ip").unwrap_or(default_per_ip),
             overrides,
             per_second: positive("max.connection.creation.rate").unwrap_or(u64::MAX),
         }
@@ -105,10 +105,10 @@ pub(super) struct Connections {
 
 /// A connecting peer.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Caller {
+pub(super) struct Peer {
     pub(super) ip: IpAddr,
     /// How many connections its address may have.
-    pub(super) most: usize,
+    pub(super) max_connections: usize,
     /// Another node of the cluster has the address.
     pub(super) is_node: bool,
     /// Whether its listener enforces only the per-address limit.
@@ -117,41 +117,41 @@ pub(super) struct Caller {
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Admission {
-    Served { wait_us: u64 },
-    Refused { is_to_be_reported: bool },
+    Accepted { wait_us: u64 },
+    Rejected { should_log: bool },
 }
 
 impl Connections {
     /// Returns whether to accept another connection or leave it in the backlog.
     pub(super) fn has_capacity(&self, limits: &ConnectionLimits) -> bool {
-        self.open < limits.all.saturating_add(FOR_NODES)
+        self.open < limits.all.saturating_add(RESERVED_FOR_NODES)
     }
 
     /// Counts an accepted connection, unless it exceeds the total or per-address limit.
     pub(super) fn admit(
         &mut self,
-        caller: Caller,
+        candidate: Peer,
         limits: &ConnectionLimits,
         now_us: u64,
     ) -> Admission {
-        let of_address = self.by_ip.get(&caller.ip).copied().unwrap_or(0);
-        let is_free = caller.is_protected && of_address < caller.most;
-        if is_free || (caller.is_node && of_address < PER_NODE) {
-            self.count(caller.ip);
-            return Admission::Served { wait_us: 0 };
+        let from_address = self.by_ip.get(&candidate.ip).copied().unwrap_or(0);
+        let is_exempt = candidate.is_protected && from_address < candidate.max_connections;
+        if is_exempt || (candidate.is_node && from_address < MAX_PER_NODE) {
+            self.count(candidate.ip);
+            return Admission::Accepted { wait_us: 0 };
         }
         let due_us = self.due_us.max(now_us).saturating_add(cost_us(limits));
         let wait_us = due_us.saturating_sub(now_us.saturating_add(BURST_US));
-        let is_full = of_address >= caller.most || self.open >= limits.all;
-        if is_full || wait_us > LONGEST_WAIT_US {
+        let is_full = from_address >= candidate.max_connections || self.open >= limits.all;
+        if is_full || wait_us > MAX_WAIT_US {
             let since = self.reported_us.map(|at| now_us.saturating_sub(at));
-            let is_to_be_reported = since.is_none_or(|since| since >= REPORT_EVERY_US);
-            self.reported_us = if is_to_be_reported { Some(now_us) } else { self.reported_us };
-            return Admission::Refused { is_to_be_reported };
+            let should_log = since.is_none_or(|since| since >= LOG_INTERVAL_US);
+            self.reported_us = if should_log { Some(now_us) } else { self.reported_us };
+            return Admission::Rejected { should_log };
         }
         self.due_us = due_us;
-        self.count(caller.ip);
-        Admission::Served { wait_us }
+        self.count(candidate.ip);
+        Admission::Accepted { wait_us }
     }
 
     fn count(&mut self, ip: IpAddr) {
@@ -184,10 +184,10 @@ pub(crate) trait Gate {
     fn listener_limits(&self, listener: &str, initial: &ConnectionLimits) -> ConnectionLimits;
 
     /// Counts a new connection. If it exceeds the IP quota, returns the delay before closing it.
-    fn connection_refusal(&self, ip: IpAddr) -> Option<std::time::Duration>;
+    fn check_connection_quota(&self, ip: IpAddr) -> Option<std::time::Duration>;
 
     /// Reports a rejected connection, which may come from a node whose address is not yet known.
-    fn refused(&self);
+    fn on_connection_rejected(&self);
 }
 
 #[cfg(test)]
@@ -198,14 +198,14 @@ mod tests {
 
     const A: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1));
     const B: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 2));
-    const AT_ONCE: Admission = Admission::Served { wait_us: 0 };
+    const IMMEDIATE: Admission = Admission::Accepted { wait_us: 0 };
 
-    fn client(ip: IpAddr) -> Caller {
-        Caller { ip, most: usize::MAX, is_node: false, is_protected: false }
+    fn client(ip: IpAddr) -> Peer {
+        Peer { ip, max_connections: usize::MAX, is_node: false, is_protected: false }
     }
 
     fn is_rejected(admission: &Admission) -> bool {
-        matches!(admission, Admission::Refused { .. })
+        matches!(admission, Admission::Rejected { .. })
     }
 
     #[test]
@@ -213,15 +213,15 @@ mod tests {
         let limits = ConnectionLimits { all: 2, ..ConnectionLimits::default() };
         let mut connections = Connections::default();
         for ip in [A, B] {
-            assert_eq!(connections.admit(client(ip), &limits, 0), AT_ONCE);
+            assert_eq!(connections.admit(client(ip), &limits, 0), IMMEDIATE);
         }
         assert!(is_rejected(&connections.admit(client(B), &limits, 0)));
         let raised = ConnectionLimits { all: 3, ..limits.clone() };
-        assert_eq!(connections.admit(client(B), &raised, 0), AT_ONCE, "it may change");
+        assert_eq!(connections.admit(client(B), &raised, 0), IMMEDIATE, "it may change");
         for ip in [A, B] {
             connections.ended(ip);
         }
-        assert_eq!(connections.admit(client(B), &limits, 0), AT_ONCE);
+        assert_eq!(connections.admit(client(B), &limits, 0), IMMEDIATE);
         assert!(connections.has_capacity(&limits));
     }
 
@@ -229,20 +229,20 @@ mod tests {
     fn exempts_bounded_number_of_node_connections() {
         let limits = ConnectionLimits { all: 1, per_second: 1, ..ConnectionLimits::default() };
         let mut connections = Connections::default();
-        let node = Caller { ip: A, most: 0, is_node: true, is_protected: false };
-        for _ in 0..PER_NODE {
-            assert_eq!(connections.admit(node, &limits, 0), AT_ONCE);
+        let node = Peer { ip: A, max_connections: 0, is_node: true, is_protected: false };
+        for _ in 0..MAX_PER_NODE {
+            assert_eq!(connections.admit(node, &limits, 0), IMMEDIATE);
         }
         assert!(is_rejected(&connections.admit(node, &limits, 0)));
     }
 
     #[test]
-    fn a_protected_listener_has_only_the_limit_of_each_address() {
+    fn protected_listener_enforces_only_per_address_limit() {
         let limits = ConnectionLimits { all: 1, per_second: 1, ..ConnectionLimits::default() };
         let mut connections = Connections::default();
-        assert_eq!(connections.admit(client(B), &limits, 0), AT_ONCE);
-        let protected = Caller { most: 1, is_protected: true, ..client(A) };
-        assert_eq!(connections.admit(protected, &limits, 0), AT_ONCE);
+        assert_eq!(connections.admit(client(B), &limits, 0), IMMEDIATE);
+        let protected = Peer { max_connections: 1, is_protected: true, ..client(A) };
+        assert_eq!(connections.admit(protected, &limits, 0), IMMEDIATE);
         assert!(is_rejected(&connections.admit(protected, &limits, 0)));
     }
 
@@ -250,14 +250,15 @@ mod tests {
     fn per_address_limit_does_not_affect_others() {
         let limits = ConnectionLimits::default();
         let mut connections = Connections::default();
-        let mut admit =
-            |ip, most, now_us| connections.admit(Caller { most, ..client(ip) }, &limits, now_us);
-        assert_eq!(admit(A, 1, 0), AT_ONCE);
-        assert_eq!(admit(A, 1, 0), Admission::Refused { is_to_be_reported: true });
-        assert_eq!(admit(B, 0, 9), Admission::Refused { is_to_be_reported: false });
-        assert_eq!(admit(B, 1, 9), AT_ONCE);
-        let later = Admission::Refused { is_to_be_reported: true };
-        assert_eq!(admit(A, 1, REPORT_EVERY_US), later);
+        let mut admit = |ip, max_connections, now_us| {
+            connections.admit(Peer { max_connections, ..client(ip) }, &limits, now_us)
+        };
+        assert_eq!(admit(A, 1, 0), IMMEDIATE);
+        assert_eq!(admit(A, 1, 0), Admission::Rejected { should_log: true });
+        assert_eq!(admit(B, 0, 9), Admission::Rejected { should_log: false });
+        assert_eq!(admit(B, 1, 9), IMMEDIATE);
+        let later = Admission::Rejected { should_log: true };
+        assert_eq!(admit(A, 1, LOG_INTERVAL_US), later);
         for ip in [A, B] {
             connections.ended(ip);
         }
@@ -273,7 +274,7 @@ mod tests {
             let wait_us = half_seconds * 500_000;
             assert_eq!(
                 admit(),
-                Admission::Served { wait_us },
+                Admission::Accepted { wait_us },
                 "a burst of two, then two per second"
             );
         }

@@ -39,7 +39,7 @@ impl fmt::Debug for Listener {
 #[derive(Debug, Clone)]
 pub(crate) struct Listeners {
     pub(super) primary: Listener,
-    pub(super) others: Vec<Listener>,
+    pub(super) additional: Vec<Listener>,
     pub(super) inter_broker: Str,
     /// The controller listener's name, if it differs from the inter-broker one. Broker-only nodes
     /// do not bind it.
@@ -58,7 +58,7 @@ impl Listeners {
 
     /// All of them, [`Listeners::primary`] first.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Listener> {
-        std::iter::once(&self.primary).chain(&self.others)
+        std::iter::once(&self.primary).chain(&self.additional)
     }
 
     /// Returns the inter-broker listener, or the controller listener on a dedicated controller.
@@ -73,7 +73,7 @@ impl Listeners {
     }
 
     /// The listener at which other nodes reach this one as a member of the quorum.
-    pub(crate) fn of_quorum(&self) -> &Listener {
+    pub(crate) fn quorum_listener(&self) -> &Listener {
         self.controller.as_ref().and_then(|name| self.get(name)).unwrap_or(&self.primary)
     }
 
@@ -88,14 +88,14 @@ impl Listeners {
     }
 
     /// Whether other nodes connect to this listener.
-    pub(super) fn is_among_nodes(&self, listener: &Listener) -> bool {
+    pub(super) fn is_inter_node(&self, listener: &Listener) -> bool {
         listener.is_controller || listener.name == self.primary.name
     }
 
     /// Returns whether the listener is dedicated to nodes, so that client load must not block it.
     pub(super) fn is_protected(&self, listener: &Listener) -> bool {
         let is_for_clients = |other: &Listener| !other.is_controller && other.name != listener.name;
-        self.is_among_nodes(listener) && self.iter().any(is_for_clients)
+        self.is_inter_node(listener) && self.iter().any(is_for_clients)
     }
 
     /// Returns a broker's address on listener `name`, if any. Inter-broker listeners match
@@ -121,11 +121,11 @@ impl Listeners {
 
     /// Where the registered brokers have the listener `name`.
     pub(crate) fn addresses(&self, image: &MetadataImage, name: &str) -> Vec<(i32, String, u16)> {
-        let located = image.brokers().filter_map(|broker| {
+        let addresses = image.brokers().filter_map(|broker| {
             let (host, port) = self.address_of(image, broker, name)?;
             Some((broker.id, host.to_string(), port))
         });
-        located.collect()
+        addresses.collect()
     }
 
     /// Returns the effective `listeners` and `advertised.listeners` values.
@@ -133,14 +133,16 @@ impl Listeners {
         let list =
             |item: fn(&Listener) -> String| self.iter().map(item).collect::<Vec<_>>().join(",");
         (
-            list(|of| format!("{}://{}", of.name, of.addr)),
-            list(|of| syntax::item(&of.name, &of.advertised.0, of.advertised.1)),
+            list(|listener| format!("{}://{}", listener.name, listener.addr)),
+            list(|listener| {
+                syntax::item(&listener.name, &listener.advertised.0, listener.advertised.1)
+            }),
         )
     }
 }
 
 /// Returns one listener's effective properties.
-pub(super) fn properties_of(
+pub(super) fn listener_properties(
     all: &Properties,
     name: &str,
     protocol: SecurityProtocol,
@@ -177,9 +179,9 @@ mod tests {
             ("listener.name.ab.ssl.client.auth", "none"),
         ];
         let all: Properties = all.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
-        let of_a = properties_of(&all, "A", SecurityProtocol::Ssl);
+        let of_a = listener_properties(&all, "A", SecurityProtocol::Ssl);
         assert_eq!(of_a.values().collect::<Vec<_>>(), ["required", "PKCS12"]);
-        let with_sasl = properties_of(&all, "B", SecurityProtocol::SaslSsl);
+        let with_sasl = listener_properties(&all, "B", SecurityProtocol::SaslSsl);
         assert_eq!(with_sasl.values().collect::<Vec<_>>(), ["PEM"]);
     }
 }

@@ -1,4 +1,4 @@
-//! [`Open`]: counts connections for as long as they last.
+//! [`ConnectionCounter`]: counts connections for as long as they last.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -7,27 +7,27 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use super::limits::{Admission, Caller, ConnectionLimits, Connections};
+use super::limits::{Admission, ConnectionLimits, Connections, Peer};
 
 #[derive(Debug)]
-pub(super) struct Open {
+pub(super) struct ConnectionCounter {
     connections: Mutex<Connections>,
     ended: Notify,
-    begun: Instant,
+    created_at: Instant,
 }
 
 /// An open connection, until it is dropped.
 pub(super) struct Slot {
-    open: Arc<Open>,
+    open: Arc<ConnectionCounter>,
     ip: IpAddr,
 }
 
-impl Open {
+impl ConnectionCounter {
     pub(super) fn new() -> Arc<Self> {
         Arc::new(Self {
             connections: Mutex::default(),
             ended: Notify::new(),
-            begun: Instant::now(),
+            created_at: Instant::now(),
         })
     }
 
@@ -43,13 +43,13 @@ impl Open {
     /// Counts a connection and returns its delay, or the rejection.
     pub(super) fn admit(
         self: &Arc<Self>,
-        caller: Caller,
+        candidate: Peer,
         limits: &ConnectionLimits,
     ) -> Result<(Slot, Duration), Admission> {
-        let now_us = u64::try_from(self.begun.elapsed().as_micros()).unwrap_or(u64::MAX);
-        let admission = self.connections.lock().admit(caller, limits, now_us);
-        let Admission::Served { wait_us } = admission else { return Err(admission) };
-        Ok((Slot { open: Arc::clone(self), ip: caller.ip }, Duration::from_micros(wait_us)))
+        let now_us = u64::try_from(self.created_at.elapsed().as_micros()).unwrap_or(u64::MAX);
+        let admission = self.connections.lock().admit(candidate, limits, now_us);
+        let Admission::Accepted { wait_us } = admission else { return Err(admission) };
+        Ok((Slot { open: Arc::clone(self), ip: candidate.ip }, Duration::from_micros(wait_us)))
     }
 }
 

@@ -24,7 +24,7 @@ pub enum ListenError {
 }
 
 pub(crate) async fn bind(addr: SocketAddr) -> Result<TcpListener, ListenError> {
-    TcpListener::bind(addr).await.map_err(|source| refusal(addr, source))
+    TcpListener::bind(addr).await.map_err(|source| listen_error(addr, source))
 }
 
 /// Binds a socket for Kafka clients and returns it with its address.
@@ -39,10 +39,10 @@ pub(super) fn listen(
         let bound = socket.local_addr()?;
         Ok((socket.listen(backlog)?, bound))
     };
-    open().map_err(|source| refusal(addr, source))
+    open().map_err(|source| listen_error(addr, source))
 }
 
-fn refusal(addr: SocketAddr, source: io::Error) -> ListenError {
+fn listen_error(addr: SocketAddr, source: io::Error) -> ListenError {
     match source.kind() {
         ErrorKind::AddrInUse => ListenError::InUse { addr },
         _ => ListenError::Other { addr, source },

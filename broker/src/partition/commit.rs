@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::hosted::Partition;
-use super::waiters::{News, Wakeups};
+use super::waiters::{PartitionEvent, Wakeups};
 
 /// The partitions of an acks=all request whose flush and replication have not been requested yet.
 /// Dropping it requests both, so the batches also commit if the client disconnects.
@@ -25,7 +25,7 @@ impl Drop for PendingCommit {
             let mut inner = partition.inner.lock();
             let deferred = std::mem::take(&mut inner.deferred);
             if deferred.replication {
-                inner.waiters.told(News::Grown, &mut wakeups);
+                inner.waiters.notify(PartitionEvent::Appended, &mut wakeups);
             }
             drop(inner);
             if deferred.flush {

@@ -28,7 +28,7 @@ enum CompactionError {
     #[error(transparent)]
     Replace(#[from] OpenError),
     #[error("log.cleaner.dedupe.buffer.size is too small for the keys of one batch")]
-    NoRoom,
+    BufferTooSmall,
 }
 
 impl CompactionError {
@@ -69,8 +69,8 @@ impl Compactor {
         self.failed.retain(|_, retry_at| *retry_at > monotonic_ms);
         let mut best: Option<(Arc<Partition>, Compaction)> = None;
         for partition in partitions.view().online() {
-            let is_left_alone = self.failed.contains_key(&partition.id());
-            let Some(run) = partition.plan_compaction(now_ms).filter(|_| !is_left_alone) else {
+            let is_backing_off = self.failed.contains_key(&partition.id());
+            let Some(run) = partition.plan_compaction(now_ms).filter(|_| !is_backing_off) else {
                 continue;
             };
             if best.as_ref().is_none_or(|(_, best)| run.dirty_ratio() > best.dirty_ratio()) {
@@ -78,16 +78,17 @@ impl Compactor {
             }
         }
         let Some((partition, run)) = best else { return false };
-        let home = partition.home();
-        let pace = Pace::new(bytes_per_second, run.moved_bytes());
-        match partition.compact(run, buffer_bytes, &pace, is_stopped) {
+        let directory = partition.directory();
+        let throttler = Throttler::new(bytes_per_second, run.moved_bytes());
+        match partition.compact(run, buffer_bytes, &throttler, is_stopped) {
             Ok((before, after)) => {
                 tracing::info!(%partition, before, after, "compacted");
             }
             // Its old log is gone.
-            Err(_) if !Arc::ptr_eq(&home, &partition.home()) => {}
+            Err(_) if !Arc::ptr_eq(&directory, &partition.directory()) => {}
             // Its topic was deleted.
-            Err(CompactionError::NoRoom) if partition.inner.lock().replica.log().is_failed() => {}
+            Err(CompactionError::BufferTooSmall)
+                if partition.inner.lock().replica.log().is_failed() => {}
             Err(error) => {
                 let retry_ms = error.retry_ms();
                 tracing::error!(%partition, %error, retry_ms, "compaction failed; will retry");
@@ -106,7 +107,7 @@ impl Partition {
     fn plan_compaction(&self, now_ms: i64) -> Option<Compaction> {
         let rules = self.settings().compaction?;
         let inner = self.inner.lock();
-        if inner.is_copied() || inner.replica.log().is_failed() {
+        if inner.has_future_log() || inner.replica.log().is_failed() {
             return None;
         }
         let replica = &inner.replica;
@@ -118,30 +119,30 @@ impl Partition {
         &self,
         mut run: Compaction,
         buffer_bytes: usize,
-        pace: &Pace<'_>,
+        throttler: &Throttler<'_>,
         is_stopped: &dyn Fn() -> bool,
     ) -> Result<(u64, u64), CompactionError> {
         let mut keys = KeyOffsets::new(buffer_bytes);
         // Checked after each batch.
-        let must_end = || {
-            pace.sleep_once();
+        let should_stop = || {
+            throttler.sleep_once();
             is_stopped()
         };
-        run.index(&mut keys, &must_end)?;
+        run.index(&mut keys, &should_stop)?;
         let (mut before, mut after) = (0, 0);
-        while let Some(compacted) = run.next_group(&keys, &must_end)? {
+        while let Some(compacted) = run.next_group(&keys, &should_stop)? {
             let mut inner = self.inner.lock();
             // Retention, truncation or a move may have invalidated the result.
-            if inner.is_copied() || !inner.replica.log_mut().take_compacted(&compacted)? {
+            if inner.has_future_log() || !inner.replica.log_mut().take_compacted(&compacted)? {
                 return Ok((before, after));
             }
             drop(inner);
             before += compacted.bytes().0;
             after += compacted.bytes().1;
-            pace.sleep(is_stopped);
+            throttler.sleep(is_stopped);
         }
         if before == 0 && !is_stopped() {
-            Err(CompactionError::NoRoom)
+            Err(CompactionError::BufferTooSmall)
         } else {
             Ok((before, after))
         }
@@ -149,10 +150,10 @@ impl Partition {
 }
 
 /// Maximum sleep while rewriting a segment, since topic deletion waits for it.
-const LONGEST_SLEEP: Duration = Duration::from_millis(100);
+const MAX_SLEEP: Duration = Duration::from_millis(100);
 
 /// The throttle of one run.
-pub(super) struct Pace<'a> {
+pub(super) struct Throttler<'a> {
     /// May change during the run.
     bytes_per_second: &'a dyn Fn() -> f64,
     moved: Arc<AtomicU64>,
@@ -167,7 +168,7 @@ struct Rate {
     moved_before: u64,
 }
 
-impl<'a> Pace<'a> {
+impl<'a> Throttler<'a> {
     /// `moved` counts the bytes that the run reads and writes.
     pub(super) fn new(bytes_per_second: &'a dyn Fn() -> f64, moved: Arc<AtomicU64>) -> Self {
         let rate =
@@ -192,7 +193,7 @@ impl<'a> Pace<'a> {
     pub(super) fn sleep_once(&self) -> bool {
         let ahead = self.ahead(Instant::now());
         if !ahead.is_zero() {
-            std::thread::sleep(ahead.min(LONGEST_SLEEP));
+            std::thread::sleep(ahead.min(MAX_SLEEP));
         }
         !ahead.is_zero()
     }
@@ -213,7 +214,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_full_disk_is_tried_again_soon() {
+    fn retries_soon_after_disk_full() {
         let failed = |kind| DiskError::new("write", Path::new("log"), io::Error::from(kind));
         let full = CompactionError::Read(failed(io::ErrorKind::StorageFull).into());
         assert_eq!(full.retry_ms(), RETRY_TRANSIENT_MS);
@@ -225,22 +226,22 @@ mod tests {
 
     #[test]
     fn enforces_rate() {
-        let pace = Pace::new(&|| 1_000.0, Arc::new(AtomicU64::new(3_000)));
-        let start = pace.rate.get().since;
-        assert_eq!(pace.ahead(start + SECOND), 2 * SECOND);
-        assert_eq!(pace.ahead(start + 3 * SECOND), Duration::ZERO);
+        let throttler = Throttler::new(&|| 1_000.0, Arc::new(AtomicU64::new(3_000)));
+        let start = throttler.rate.get().since;
+        assert_eq!(throttler.ahead(start + SECOND), 2 * SECOND);
+        assert_eq!(throttler.ahead(start + 3 * SECOND), Duration::ZERO);
     }
 
     #[test]
     fn lower_rate_is_not_retroactive() {
         let (rate, moved) = (Cell::new(f64::MAX), Arc::new(AtomicU64::new(50_000_000_000)));
         let read_rate = || rate.get();
-        let pace = Pace::new(&read_rate, Arc::clone(&moved));
-        let start = pace.rate.get().since;
-        assert_eq!(pace.ahead(start), Duration::ZERO);
+        let throttler = Throttler::new(&read_rate, Arc::clone(&moved));
+        let start = throttler.rate.get().since;
+        assert_eq!(throttler.ahead(start), Duration::ZERO);
         rate.set(1_000.0);
-        assert_eq!(pace.ahead(start), Duration::ZERO);
+        assert_eq!(throttler.ahead(start), Duration::ZERO);
         moved.fetch_add(2_000, Ordering::Relaxed);
-        assert_eq!(pace.ahead(start), 2 * SECOND);
+        assert_eq!(throttler.ahead(start), 2 * SECOND);
     }
 }

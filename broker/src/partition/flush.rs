@@ -10,7 +10,7 @@ use storage::{DiskError, FlushTarget};
 
 use super::hosted::Partition;
 use super::registry::Partitions;
-use super::waiters::News;
+use super::waiters::PartitionEvent;
 
 /// Tracks the age of unflushed records by periodic sampling.
 #[derive(Debug, Default)]
@@ -33,7 +33,7 @@ impl Unflushed {
 
 impl Partitions {
     /// Flushes records that have waited for `flush.ms`.
-    pub(crate) fn flush_old(&self, now_ms: u64) {
+    pub(crate) fn flush_overdue(&self, now_ms: u64) {
         for partition in self.view().online() {
             let flush_ms = partition.settings().flush_ms;
             if flush_ms >= i64::MAX as u64 {
@@ -62,25 +62,25 @@ impl Partition {
     /// Queues a flush of everything that is appended until it begins.
     pub(super) fn request_flush(self: &Arc<Self>) {
         if !self.flush_queued.swap(true, Ordering::AcqRel) {
-            self.home().flusher.request(Arc::clone(self) as Arc<dyn FlushTarget>);
+            self.directory().flusher.request(Arc::clone(self) as Arc<dyn FlushTarget>);
         }
     }
 }
 
 impl FlushTarget for Partition {
     fn flush(&self) -> Result<(), DiskError> {
-        let (plan, home) = {
+        let (plan, directory) = {
             let mut inner = self.inner.lock();
             // Clear these under the lock, so that an append that this flush covers needs no other.
             self.flush_queued.store(false, Ordering::Release);
             inner.deferred.flush = false;
             inner.running_flushes += 1;
-            (inner.replica.log_mut().plan_flush(), self.home())
+            (inner.replica.log_mut().plan_flush(), self.directory())
         };
         let mut result = plan.run();
         let mut inner = self.inner.lock();
         inner.running_flushes -= 1;
-        let has_moved = !Arc::ptr_eq(&home, &self.home());
+        let has_moved = !Arc::ptr_eq(&directory, &self.directory());
         if has_moved {
             // The log has moved, and everything planned is durable on the new disk.
             result = Ok(());
@@ -89,8 +89,8 @@ impl FlushTarget for Partition {
             Ok(()) => {
                 let flushed = (!has_moved).then(|| inner.replica.flushed(&plan));
                 let changed = flushed.unwrap_or_default();
-                let mut wakeups = inner.news(changed);
-                inner.waiters.told(News::Flushed, &mut wakeups);
+                let mut wakeups = inner.wakeups_for(changed);
+                inner.waiters.notify(PartitionEvent::Flushed, &mut wakeups);
                 wakeups
             }
             Err(error) => {
@@ -131,7 +131,7 @@ mod tests {
     const NODE: i32 = 1;
 
     /// The only partition of a broker that does not flush before it acknowledges.
-    fn lazy(dir: &Path, more: (&str, &str)) -> (Partitions, Arc<Partition>) {
+    fn without_flush_before_ack(dir: &Path, more: (&str, &str)) -> (Partitions, Arc<Partition>) {
         let properties = [("log.flush.before.ack", "false"), more];
         let owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
         let properties: BTreeMap<_, _> = properties.iter().map(owned).collect();
@@ -167,7 +167,8 @@ mod tests {
     #[test]
     fn flushes_after_message_count() {
         let dir = tempfile::tempdir().unwrap();
-        let (_partitions, partition) = lazy(dir.path(), ("log.flush.interval.messages", "3"));
+        let (_partitions, partition) =
+            without_flush_before_ack(dir.path(), ("log.flush.interval.messages", "3"));
         append(&partition);
         append(&partition);
         assert!(!partition.flush_queued.load(Ordering::Acquire));
@@ -177,20 +178,21 @@ mod tests {
     }
 
     #[test]
-    fn messages_are_flushed_after_a_time() {
+    fn flushes_after_interval() {
         let dir = tempfile::tempdir().unwrap();
-        let (partitions, partition) = lazy(dir.path(), ("log.flush.interval.ms", "1000"));
+        let (partitions, partition) =
+            without_flush_before_ack(dir.path(), ("log.flush.interval.ms", "1000"));
         append(&partition);
-        partitions.flush_old(5_000);
-        partitions.flush_old(5_999);
+        partitions.flush_overdue(5_000);
+        partitions.flush_overdue(5_999);
         assert!(!partition.flush_queued.load(Ordering::Acquire));
         assert_eq!(flushed_to(&partition), 0);
-        partitions.flush_old(6_000);
+        partitions.flush_overdue(6_000);
         wait_until_flushed(&partition, 1);
     }
 
     #[test]
-    fn records_are_flushed_when_they_have_waited() {
+    fn flush_is_due_once_records_reach_age() {
         let mut unflushed = Unflushed::default();
         assert!(!unflushed.is_due(None, 0, 0), "there are none");
         assert!(!unflushed.is_due(Some(5), 10, 1));

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use crate::clock::Clock;
 
 /// Interval for checking whether a full disk is due for a probe.
-const LOOK_INTERVAL: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A blocking probe for free space.
 pub(crate) type Probe = Arc<dyn Fn() -> Result<(), DiskError> + Send + Sync>;
@@ -25,7 +25,7 @@ pub(crate) struct LogDirGate {
     gate: Mutex<WriteGate>,
     changes: watch::Sender<Writes>,
     /// Incremented when any directory changes state.
-    of_any: Arc<watch::Sender<u64>>,
+    any_changes: Arc<watch::Sender<u64>>,
     /// Receives the fatal error. `None` for a non-essential directory.
     failed: Option<Arc<watch::Sender<Option<String>>>>,
 }
@@ -33,23 +33,23 @@ pub(crate) struct LogDirGate {
 impl LogDirGate {
     /// Creates the gate of the first directory, whose failure is fatal.
     pub(crate) fn new(failed: Arc<watch::Sender<Option<String>>>) -> Arc<Self> {
-        Self::of(Some(failed), Arc::new(watch::Sender::new(0)))
+        Self::with_channels(Some(failed), Arc::new(watch::Sender::new(0)))
     }
 
     /// Creates a gate for an additional directory.
-    pub(crate) fn beside(&self) -> Arc<Self> {
-        Self::of(None, Arc::clone(&self.of_any))
+    pub(crate) fn sibling(&self) -> Arc<Self> {
+        Self::with_channels(None, Arc::clone(&self.any_changes))
     }
 
-    fn of(
+    fn with_channels(
         failed: Option<Arc<watch::Sender<Option<String>>>>,
-        of_any: Arc<watch::Sender<u64>>,
+        any_changes: Arc<watch::Sender<u64>>,
     ) -> Arc<Self> {
         Arc::new(Self {
             open: AtomicBool::new(true),
             gate: Mutex::default(),
             changes: watch::Sender::new(Writes::Open),
-            of_any,
+            any_changes,
             failed,
         })
     }
@@ -69,18 +69,18 @@ impl LogDirGate {
     }
 
     /// Subscribes to state changes of any directory's gate.
-    pub(super) fn changes_of_any(&self) -> watch::Receiver<u64> {
-        self.of_any.subscribe()
+    pub(super) fn any_changes(&self) -> watch::Receiver<u64> {
+        self.any_changes.subscribe()
     }
 
     /// Reports a failed write or sync.
-    pub(crate) fn refused(&self, error: &DiskError) {
+    pub(crate) fn report_error(&self, error: &DiskError) {
         let mut gate = self.gate.lock();
         if !gate.refused(error) {
             return;
         }
         let writes = gate.writes();
-        self.announce(writes);
+        self.publish(writes);
         drop(gate);
         match (&self.failed, writes) {
             (Some(failed), Writes::Failed) => {
@@ -95,16 +95,16 @@ impl LogDirGate {
     }
 
     /// Must be called under the gate's lock, so that the last announcement is current.
-    fn announce(&self, writes: Writes) {
+    fn publish(&self, writes: Writes) {
         self.open.store(writes == Writes::Open, Ordering::Release);
         self.changes.send_replace(writes);
-        self.of_any.send_modify(|count| *count += 1);
+        self.any_changes.send_modify(|count| *count += 1);
     }
 
     fn probed(&self, found_space: bool, now_ms: u64) {
         let mut gate = self.gate.lock();
         if gate.probed(found_space, now_ms) {
-            self.announce(gate.writes());
+            self.publish(gate.writes());
             tracing::info!("disk space is available again; accepting writes");
         }
     }
@@ -116,14 +116,14 @@ impl LogDirGate {
         clock: Arc<dyn Clock>,
         shutdown: CancellationToken,
     ) {
-        shutdown.run_until_cancelled(self.look_for_space(&probe, &*clock)).await;
+        shutdown.run_until_cancelled(self.probe_until_writable(&probe, &*clock)).await;
     }
 
-    async fn look_for_space(&self, probe: &Probe, clock: &dyn Clock) {
+    async fn probe_until_writable(&self, probe: &Probe, clock: &dyn Clock) {
         let mut changes = self.changes.subscribe();
         // Cannot fail, because `self` owns the sender.
         while changes.wait_for(|writes| *writes == Writes::Full).await.is_ok() {
-            tokio::time::sleep(LOOK_INTERVAL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             if !self.gate.lock().probe_is_due(clock.monotonic_ms()) {
                 continue;
             }
@@ -131,7 +131,7 @@ impl LogDirGate {
             let probed = tokio::task::spawn_blocking(move || probe()).await;
             let found_space = match probed {
                 Ok(Err(error)) if !error.is_transient() => {
-                    self.refused(&error);
+                    self.report_error(&error);
                     false
                 }
                 Ok(probed) => probed.is_ok(),

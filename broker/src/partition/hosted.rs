@@ -18,8 +18,8 @@ use super::flush::Unflushed;
 use super::moves::Move;
 use super::registry::assignment;
 use super::settings::TopicSettings;
-use super::transactions::sequence_refusal;
-use super::waiters::{CommitWait, FetchWait, News, Waiters, Wakeups, Watched};
+use super::transactions::sequence_produce_error;
+use super::waiters::{CommitWait, FetchWait, PartitionEvent, Subscription, Waiters, Wakeups};
 use super::{is_internal, validate};
 use crate::throttle::{Limits, Marks};
 use crate::traffic::PartitionTraffic;
@@ -37,18 +37,18 @@ pub(crate) struct Partition {
     pub(super) inner: Mutex<Inner>,
     pub(crate) traffic: PartitionTraffic,
     /// The log directory that has its log. It changes under the lock of `inner`.
-    pub(super) home: RwLock<Arc<Directory>>,
-    /// Replication throttles. `marked` is a lock-free check for whether any is set.
-    marks: RwLock<Marks>,
-    marked: AtomicBool,
+    pub(super) directory: RwLock<Arc<Directory>>,
+    /// Replication throttles. `is_throttled` is a lock-free check for whether any is set.
+    throttle_marks: RwLock<Marks>,
+    is_throttled: AtomicBool,
     /// A flush is queued that will include what is appended now.
     pub(super) flush_queued: AtomicBool,
     /// Set when a follower can join the ISR.
-    pub(super) isr_wanted: AtomicBool,
+    pub(super) isr_expansion_needed: AtomicBool,
     /// Set when a disk read fails, since another replica may be able to serve it.
     pub(super) read_failed: AtomicBool,
     /// Notified when a follower's log start offset changes.
-    pub(super) starts: Notify,
+    pub(super) log_start_changed: Notify,
 }
 
 #[derive(Debug)]
@@ -61,7 +61,7 @@ pub(super) struct Inner {
     pub(super) deferred: Deferred,
     pub(super) running_flushes: u32,
     /// The log is being copied to another directory.
-    pub(super) moving: Option<Arc<Move>>,
+    pub(super) active_move: Option<Arc<Move>>,
     /// Whether the current disk error has been logged.
     reported: bool,
 }
@@ -90,7 +90,7 @@ pub(crate) struct Accepted {
 
 /// A rejected batch.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Refusal {
+pub(crate) struct ProduceError {
     pub(crate) code: ErrorCode,
     pub(crate) message: Option<String>,
     /// Index in the batch and reason, of records that caused it (KIP-467).
@@ -98,8 +98,8 @@ pub(crate) struct Refusal {
     pub(crate) log_start_offset: i64,
 }
 
-impl Refusal {
-    pub(crate) fn of(code: ErrorCode) -> Self {
+impl ProduceError {
+    pub(crate) fn new(code: ErrorCode) -> Self {
         Self { code, message: None, record_errors: Vec::new(), log_start_offset: -1 }
     }
 }
@@ -109,9 +109,9 @@ impl Partition {
         (topic, topic_id, index): (Str, Uuid, i32),
         mut replica: Replica,
         settings: Arc<TopicSettings>,
-        home: Arc<Directory>,
+        directory: Arc<Directory>,
     ) -> Self {
-        replica.log_mut().set_config(settings.log_of((topic_id, index)));
+        replica.log_mut().set_config(settings.log_config_for((topic_id, index)));
         replica.set_delete_retention(settings.delete_retention_ms());
         Self {
             topic,
@@ -125,17 +125,17 @@ impl Partition {
                 unflushed: Unflushed::default(),
                 deferred: Deferred::default(),
                 running_flushes: 0,
-                moving: None,
+                active_move: None,
                 reported: false,
             }),
             traffic: PartitionTraffic::default(),
-            home: RwLock::new(home),
-            marks: RwLock::default(),
-            marked: AtomicBool::new(false),
+            directory: RwLock::new(directory),
+            throttle_marks: RwLock::default(),
+            is_throttled: AtomicBool::new(false),
             flush_queued: AtomicBool::new(false),
-            isr_wanted: AtomicBool::new(false),
+            isr_expansion_needed: AtomicBool::new(false),
             read_failed: AtomicBool::new(false),
-            starts: Notify::new(),
+            log_start_changed: Notify::new(),
         }
     }
 
@@ -147,12 +147,12 @@ impl Partition {
     }
 
     /// The log directory that has its log.
-    pub(crate) fn home(&self) -> Arc<Directory> {
-        Arc::clone(&self.home.read())
+    pub(crate) fn directory(&self) -> Arc<Directory> {
+        Arc::clone(&self.directory.read())
     }
 
-    pub(super) fn takes_writes(&self) -> bool {
-        self.home.read().gate.is_open()
+    pub(super) fn is_writable(&self) -> bool {
+        self.directory.read().gate.is_open()
     }
 
     pub(crate) fn settings(&self) -> Arc<TopicSettings> {
@@ -166,19 +166,19 @@ impl Partition {
     /// 32 KiB and more, one of smaller ones (into the hot tail).
     ///
     /// # Errors
-    /// [`Refusal`]; nothing was appended.
+    /// [`ProduceError`]; nothing was appended.
     pub(crate) fn append(
         self: &Arc<Self>,
         records: Option<&Bytes>,
         produce: Produce,
         wait: Option<(&Arc<CommitWait>, usize)>,
         now_ms: i64,
-    ) -> Result<Accepted, Refusal> {
+    ) -> Result<Accepted, ProduceError> {
         if is_internal(&self.topic) {
             // The current coordinator would miss these records, but the next would load them.
             let message = format!("Only the cluster itself writes to {}.", self.topic);
-            let refusal = Refusal::of(ErrorCode::INVALID_TOPIC_EXCEPTION);
-            return Err(Refusal { message: Some(message), ..refusal });
+            let error = ProduceError::new(ErrorCode::INVALID_TOPIC_EXCEPTION);
+            return Err(ProduceError { message: Some(message), ..error });
         }
         let settings = self.settings();
         if settings.is_importing {
@@ -187,7 +187,7 @@ impl Partition {
         let batch = validate::produced(records, &settings, produce, now_ms)?;
         self.append_batch(&batch, settings.timestamp_type, -1, wait, now_ms, |log| {
             let checked = log.producers().check_verified(batch.header(), produce.verification);
-            checked.map_err(|error| sequence_refusal(&error))
+            checked.map_err(|error| sequence_produce_error(&error))
         })
     }
 
@@ -199,17 +199,17 @@ impl Partition {
         leader_epoch: i32,
         wait: Option<(&Arc<CommitWait>, usize)>,
         now_ms: i64,
-        check: impl FnOnce(&Log) -> Result<SequenceCheck, Refusal>,
-    ) -> Result<Accepted, Refusal> {
+        check: impl FnOnce(&Log) -> Result<SequenceCheck, ProduceError>,
+    ) -> Result<Accepted, ProduceError> {
         let mut inner = self.inner.lock();
         let inner_mut = &mut *inner;
-        inner_mut.replica.serve(leader_epoch).map_err(|error| Refusal::of(error.code()))?;
+        inner_mut.replica.serve(leader_epoch).map_err(|error| ProduceError::new(error.code()))?;
         let acks = if wait.is_some() { -1 } else { 1 };
-        inner_mut.replica.admit(acks).map_err(|error| Refusal::of(error.code()))?;
-        if !self.takes_writes() {
+        inner_mut.replica.admit(acks).map_err(|error| ProduceError::new(error.code()))?;
+        if !self.is_writable() {
             // Clients then look for the new leader, which is elected once the controller is
             // notified.
-            return Err(Refusal::of(ErrorCode::KAFKA_STORAGE_ERROR));
+            return Err(ProduceError::new(ErrorCode::KAFKA_STORAGE_ERROR));
         }
         let log_start_offset = inner_mut.replica.log().start_offset();
         match check(inner_mut.replica.log()) {
@@ -235,7 +235,7 @@ impl Partition {
                     records: 0,
                 });
             }
-            Err(refusal) => return Err(Refusal { log_start_offset, ..refusal }),
+            Err(error) => return Err(ProduceError { log_start_offset, ..error }),
         }
         let append_time_ms = (timestamp_type == TimestampType::LogAppendTime).then_some(now_ms);
         let (appended, mut changed) = match inner_mut.replica.append(batch, append_time_ms, now_ms)
@@ -245,7 +245,7 @@ impl Partition {
                 if let AppendError::Disk(error) = &error {
                     inner_mut.report(self, error);
                 }
-                return Err(append_refusal(&error, log_start_offset));
+                return Err(append_produce_error(&error, log_start_offset));
             }
         };
         let mut flush = self.is_flush_due(&inner_mut.replica);
@@ -290,13 +290,13 @@ impl Partition {
     }
 
     /// Registers `wait` for the next event of this kind.
-    pub(crate) fn watch(&self, wait: &Arc<FetchWait>, news: News) {
-        self.inner.lock().waiters.add_fetch(wait, news);
+    pub(crate) fn watch(&self, wait: &Arc<FetchWait>, event: PartitionEvent) {
+        self.inner.lock().waiters.add_fetch(wait, event);
     }
 
     /// Subscribes a follower's session to all events until it is dropped.
-    pub(crate) fn join(&self, watched: &Arc<Watched>) {
-        self.inner.lock().waiters.add_session(watched);
+    pub(crate) fn subscribe(&self, subscription: &Arc<Subscription>) {
+        self.inner.lock().waiters.add_session(subscription);
     }
 
     /// Applies the leader and replicas from the metadata image.
@@ -304,41 +304,41 @@ impl Partition {
         let (assignment, eligible) = (assignment(partition), &partition.elr);
         let mut inner = self.inner.lock();
         let changed = inner.replica.assign_with_eligible(assignment, eligible, monotonic_ms);
-        let wakeups = inner.news(changed);
+        let wakeups = inner.wakeups_for(changed);
         drop(inner);
         wakeups.wake();
     }
 
     /// Updates the replication throttles.
-    pub(super) fn mark(&self, marks: Marks) {
-        let any = marks.any();
-        if any || self.is_marked() {
-            *self.marks.write() = marks;
-            self.marked.store(any, Ordering::Release);
+    pub(super) fn set_throttles(&self, throttle_marks: Marks) {
+        let any = throttle_marks.any();
+        if any || self.is_throttled() {
+            *self.throttle_marks.write() = throttle_marks;
+            self.is_throttled.store(any, Ordering::Release);
         }
     }
 
     /// Returns whether any replication throttle may apply.
-    pub(crate) fn is_marked(&self) -> bool {
-        self.marked.load(Ordering::Acquire)
+    pub(crate) fn is_throttled(&self) -> bool {
+        self.is_throttled.load(Ordering::Acquire)
     }
 
     /// Returns the throttles for sending to `follower`. ISR members are never throttled.
-    pub(crate) fn limits_of_sending(&self, follower: i32) -> Limits {
-        if !self.is_marked() {
+    pub(crate) fn leader_throttles(&self, follower: i32) -> Limits {
+        if !self.is_throttled() {
             return Limits::default();
         }
         let isr = self.isr();
-        self.marks.read().sending(follower, &isr)
+        self.throttle_marks.read().sending(follower, &isr)
     }
 
     /// Returns the throttles for fetching as a follower. ISR members are never throttled.
-    pub(crate) fn limits_of_taking(&self, node_id: i32) -> Limits {
-        if !self.is_marked() {
+    pub(crate) fn follower_throttles(&self, node_id: i32) -> Limits {
+        if !self.is_throttled() {
             return Limits::default();
         }
         let isr = self.isr();
-        self.marks.read().taking(node_id, &isr)
+        self.throttle_marks.read().taking(node_id, &isr)
     }
 
     fn isr(&self) -> Arc<[i32]> {
@@ -348,10 +348,10 @@ impl Partition {
     /// Applies changed topic settings and this partition's `rules`.
     pub(super) fn configure(&self, settings: Arc<TopicSettings>, rules: Rules) {
         let mut inner = self.inner.lock();
-        inner.replica.log_mut().set_config(settings.log_of((self.topic_id, self.index)));
+        inner.replica.log_mut().set_config(settings.log_config_for((self.topic_id, self.index)));
         inner.replica.set_delete_retention(settings.delete_retention_ms());
         let changed = inner.replica.set_rules(rules);
-        let wakeups = inner.news(changed);
+        let wakeups = inner.wakeups_for(changed);
         drop(inner);
         *self.settings.write() = settings;
         wakeups.wake();
@@ -370,7 +370,7 @@ impl Partition {
     pub(super) fn remove(&self) {
         let mut inner = self.inner.lock();
         let changed = inner.replica.remove();
-        let wakeups = inner.news(changed);
+        let wakeups = inner.wakeups_for(changed);
         drop(inner);
         wakeups.wake();
     }
@@ -379,7 +379,7 @@ impl Partition {
 impl Inner {
     /// Logs a disk error once, not per request.
     pub(super) fn report(&mut self, partition: &Partition, error: &DiskError) {
-        partition.home.read().gate.refused(error);
+        partition.directory.read().gate.report_error(error);
         if !std::mem::replace(&mut self.reported, true) {
             tracing::error!(%partition, "rejected records: {error}");
         }
@@ -396,7 +396,7 @@ impl Inner {
         if let Some(wait) = wait {
             self.wait_for(appended.end.offset, wait);
         }
-        self.news(changed)
+        self.wakeups_for(changed)
     }
 
     fn wait_for(&mut self, offset: i64, (wait, part): (&Arc<CommitWait>, usize)) {
@@ -408,7 +408,7 @@ impl Inner {
     }
 
     /// Returns the waiters to wake for `changed`.
-    pub(super) fn news(&mut self, changed: Changed) -> Wakeups {
+    pub(super) fn wakeups_for(&mut self, changed: Changed) -> Wakeups {
         if changed.lost {
             return self.waiters.fail(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         }
@@ -416,10 +416,10 @@ impl Inner {
         if changed.committed {
             wakeups = self.waiters.committed(self.replica.high_watermark().offset);
         } else if changed.role {
-            self.waiters.told(News::Committed, &mut wakeups);
+            self.waiters.notify(PartitionEvent::Committed, &mut wakeups);
         }
         if changed.grown || changed.role {
-            self.waiters.told(News::Grown, &mut wakeups);
+            self.waiters.notify(PartitionEvent::Appended, &mut wakeups);
         }
         wakeups
     }
@@ -431,13 +431,13 @@ impl std::fmt::Display for Partition {
     }
 }
 
-fn append_refusal(error: &AppendError, log_start_offset: i64) -> Refusal {
+fn append_produce_error(error: &AppendError, log_start_offset: i64) -> ProduceError {
     let code = match error {
         AppendError::LargerThanSegment { .. } => ErrorCode::RECORD_LIST_TOO_LARGE,
         AppendError::Disk(_) | AppendError::Failed => ErrorCode::KAFKA_STORAGE_ERROR,
         AppendError::OutOfOrder { .. } => ErrorCode::UNKNOWN_SERVER_ERROR,
     };
-    Refusal { message: Some(error.to_string()), log_start_offset, ..Refusal::of(code) }
+    ProduceError { message: Some(error.to_string()), log_start_offset, ..ProduceError::new(code) }
 }
 
 fn append_time(timestamp_type: TimestampType, timestamp: i64) -> i64 {

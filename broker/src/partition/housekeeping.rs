@@ -56,18 +56,19 @@ impl Partitions {
                 partition.request_flush();
             }
         }
-        self.in_each_directory(LogDir::checkpoint)
+        self.for_each_directory(LogDir::checkpoint)
     }
 
     /// Runs `write` for every log directory that has not failed. Returns the first error.
-    fn in_each_directory(
+    fn for_each_directory(
         &self,
         write: impl Fn(&LogDir) -> Result<(), DiskError>,
     ) -> Result<(), DiskError> {
         let directories = self.directories().open().iter();
         // A failure of the first directory must reach the caller.
-        let working = directories.enumerate().filter(|(at, of)| *at == 0 || !of.has_failed());
-        let written: Vec<_> = working.map(|(_, directory)| write(&directory.log_dir)).collect();
+        let online =
+            directories.enumerate().filter(|(at, directory)| *at == 0 || !directory.has_failed());
+        let written: Vec<_> = online.map(|(_, directory)| write(&directory.log_dir)).collect();
         written.into_iter().collect()
     }
 
@@ -76,11 +77,11 @@ impl Partitions {
     /// # Errors
     /// When it cannot be written.
     pub(crate) fn checkpoint_high_watermarks(&self) -> Result<(), DiskError> {
-        self.note_high_watermarks();
-        self.in_each_directory(LogDir::checkpoint_high_watermarks)
+        self.record_high_watermarks();
+        self.for_each_directory(LogDir::checkpoint_high_watermarks)
     }
 
-    fn note_high_watermarks(&self) {
+    fn record_high_watermarks(&self) {
         for partition in self.view().online() {
             let replica = &partition.inner.lock().replica;
             // A sole replica's whole log is committed, so it needs no checkpoint.
@@ -94,8 +95,8 @@ impl Partitions {
     ///
     /// # Errors
     /// When the checkpoint cannot be written.
-    pub(crate) fn checkpoint_starts(&self) -> Result<(), DiskError> {
-        self.in_each_directory(LogDir::checkpoint)
+    pub(crate) fn checkpoint_log_start_offsets(&self) -> Result<(), DiskError> {
+        self.for_each_directory(LogDir::checkpoint)
     }
 
     /// Releases the directory locks after [`Partitions::close`].
@@ -122,18 +123,18 @@ impl Partitions {
             if let Err(error) = closed {
                 tracing::error!(%partition, "cannot close the log: {error}");
                 first_error.get_or_insert(error);
-                unclean.push(partition.home());
+                unclean.push(partition.directory());
             }
         }
         // Checkpoint the closed logs even if others failed.
-        self.note_high_watermarks();
+        self.record_high_watermarks();
         let mut written = Ok(());
         for directory in self.directories().open() {
-            let is_clean = !unclean.iter().any(|known| Arc::ptr_eq(known, directory));
-            let noted = note_stop(directory, is_clean.then_some(broker_epoch));
+            let is_clean = !unclean.iter().any(|other| Arc::ptr_eq(other, directory));
+            let result = write_shutdown_state(directory, is_clean.then_some(broker_epoch));
             // Skip additional directories that have failed.
             if !directory.has_failed() || Arc::ptr_eq(directory, self.directories().first()) {
-                written = written.and(noted);
+                written = written.and(result);
             }
         }
         first_error.map_or(written, Err)
@@ -141,12 +142,12 @@ impl Partitions {
 }
 
 /// Writes a directory's checkpoints and, if clean, its shutdown marker.
-fn note_stop(directory: &Directory, clean_under: Option<i64>) -> Result<(), DiskError> {
+fn write_shutdown_state(directory: &Directory, clean_epoch: Option<i64>) -> Result<(), DiskError> {
     let log_dir = &directory.log_dir;
     log_dir.checkpoint().and_then(|()| log_dir.checkpoint_high_watermarks())?;
     if directory.has_failed() {
         tracing::warn!("{} has failed: not recording a clean shutdown", directory.name);
         return Ok(());
     }
-    clean_under.map_or(Ok(()), |epoch| log_dir.mark_clean(epoch))
+    clean_epoch.map_or(Ok(()), |epoch| log_dir.mark_clean(epoch))
 }

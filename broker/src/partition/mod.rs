@@ -7,7 +7,7 @@
 //! | [`import`] | appends that keep the offsets of another cluster |
 //! | [`flush`] | group commit |
 //! | [`commit`] | [`PendingCommit`]: one flush and replica fetch for several requests |
-//! | [`following`] | follower appends, truncation and ISR changes |
+//! | [`follower`] | follower appends, truncation and ISR changes |
 //! | [`transactions`] | markers and coordinators' transactional writes |
 //! | [`read`] | fetch, search by time, DeleteRecords |
 //! | [`unconsumed`] | the next record of a consumer, for the lag metrics |
@@ -16,7 +16,7 @@
 //! | [`gate`] | [`LogDirGate`]: whether a log directory accepts writes |
 //! | [`moves`] | replicas that move from one log directory to another |
 //! | [`registry`] | [`Partitions`]: all partitions, following the metadata image |
-//! | [`withdrawals`] | how others take over from replicas whose logs are gone, or cannot be opened or read; replicas whose logs are gone; what follows when a log directory closes, or opens again |
+//! | [`resignations`] | how others take over from replicas whose logs are gone, or cannot be opened or read; replicas whose logs are gone; what follows when a log directory closes, or opens again |
 //! | [`housekeeping`] | retention, checkpoints, expiry; the clean stop |
 //! | [`compaction`] | of compacted topics only the newest record of each key stays; how fast a compaction may read and write |
 //! | [`settings`] | a topic's configs as the partition needs them |
@@ -30,7 +30,7 @@ mod commit;
 mod compaction;
 mod directories;
 mod flush;
-mod following;
+mod follower;
 mod gate;
 mod hosted;
 mod housekeeping;
@@ -39,23 +39,25 @@ mod moves;
 mod read;
 mod registry;
 pub(crate) mod reports;
+mod resignations;
 mod settings;
 mod transactions;
 mod unconsumed;
 mod validate;
 mod waiters;
-mod withdrawals;
 
 pub(crate) use commit::PendingCommit;
 pub(crate) use compaction::Compactor;
-pub(crate) use directories::{ClosedDirectory, Directories, Directory, Notes, NotesError};
-pub(crate) use following::{PartitionProposal, TruncateError};
+pub(crate) use directories::{
+    Directories, Directory, OfflineDirectory, PlacementFile, PlacementFileError,
+};
+pub(crate) use follower::{PartitionProposal, TruncateError};
 pub(crate) use gate::{LogDirGate, Probe};
-pub(crate) use hosted::{Accepted, Partition, Produce, Refusal};
-pub(crate) use read::{OffsetQuery, PartitionRead, ReadRequest, Reader, part};
+pub(crate) use hosted::{Accepted, Partition, Produce, ProduceError};
+pub(crate) use read::{OffsetQuery, PartitionRead, ReadRequest, Reader, read_request_for};
 pub(crate) use registry::{HostedTopic, Partitions, PartitionsView};
 pub(crate) use settings::is_internal;
 pub(crate) use storage::producers::Verification;
 pub(crate) use transactions::Marker;
 pub(crate) use unconsumed::Unconsumed;
-pub(crate) use waiters::{CommitOutcome, CommitWait, FetchWait, SessionNews, Watched};
+pub(crate) use waiters::{CommitOutcome, CommitWait, FetchWait, SessionEvents, Subscription};

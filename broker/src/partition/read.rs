@@ -11,10 +11,10 @@ use storage::log::{
 };
 
 use super::hosted::Partition;
-use super::waiters::{News, Wakeups};
+use super::waiters::{PartitionEvent, Wakeups};
 
 /// Interval for rechecking replica liveness while DeleteRecords waits.
-const WHO_COUNTS_INTERVAL: Duration = Duration::from_millis(100);
+const LIVENESS_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Reader {
@@ -36,15 +36,15 @@ pub(crate) enum Reader {
         monotonic_ms: i64,
     },
     /// The broker's own coordinators, while they load: up to the log's end.
-    Own,
+    Local,
 }
 
 impl Reader {
     /// Returns the event that this reader waits for.
-    pub(crate) fn news(&self) -> News {
+    pub(crate) fn awaited_event(&self) -> PartitionEvent {
         match self {
-            Self::Consumer { .. } => News::Committed,
-            Self::Follower { .. } | Self::Own => News::Grown,
+            Self::Consumer { .. } => PartitionEvent::Committed,
+            Self::Follower { .. } | Self::Local => PartitionEvent::Appended,
         }
     }
 }
@@ -64,7 +64,7 @@ pub(crate) struct ReadRequest {
 
 impl ReadRequest {
     /// Returns a follower's fetch state, registration and request time.
-    fn of_follower(&self) -> Option<(FollowerFetch, Option<Registration>, i64)> {
+    fn follower_fetch(&self) -> Option<(FollowerFetch, Option<Registration>, i64)> {
         let Reader::Follower { id, broker_epoch, registered, monotonic_ms } = self.reader else {
             return None;
         };
@@ -194,7 +194,7 @@ impl Partition {
                     inner.replica.read_stable(&request.range)
                 }
                 Reader::Consumer { .. } => inner.replica.read_committed(&request.range),
-                Reader::Follower { .. } | Reader::Own => inner.replica.read_all(&request.range),
+                Reader::Follower { .. } | Reader::Local => inner.replica.read_all(&request.range),
             };
             (read, aborted, out)
         };
@@ -212,35 +212,35 @@ impl Partition {
     ///
     /// # Errors
     /// If the follower may not fetch.
-    pub(crate) fn admit_follower(&self, request: &ReadRequest) -> Result<(), ServeError> {
-        let Some((fetch, registered, _)) = request.of_follower() else { return Ok(()) };
+    pub(crate) fn validate_follower_fetch(&self, request: &ReadRequest) -> Result<(), ServeError> {
+        let Some((fetch, registered, _)) = request.follower_fetch() else { return Ok(()) };
         self.inner.lock().replica.admit_fetch(&fetch, registered).map(|_| ())
     }
 
     /// Updates follower state. Call once per fetch, before reading.
     ///
     /// # Errors
-    /// As [`Partition::admit_follower`].
-    pub(crate) fn note_follower(&self, request: &ReadRequest) -> Result<Noted, ServeError> {
-        let Some((fetch, registered, monotonic_ms)) = request.of_follower() else {
+    /// As [`Partition::validate_follower_fetch`].
+    pub(crate) fn update_follower_state(&self, request: &ReadRequest) -> Result<Noted, ServeError> {
+        let Some((fetch, registered, monotonic_ms)) = request.follower_fetch() else {
             return Ok(Noted::default());
         };
         let mut inner = self.inner.lock();
-        let noted = inner.replica.note_fetch(&fetch, registered, monotonic_ms)?;
-        let wakeups = inner.news(noted.changed);
+        let update = inner.replica.note_fetch(&fetch, registered, monotonic_ms)?;
+        let wakeups = inner.wakeups_for(update.changed);
         drop(inner);
-        if noted.may_join {
-            self.want_isr_change();
+        if update.may_join {
+            self.request_isr_expansion();
         }
-        if noted.start_moved {
-            self.starts.notify_waiters();
+        if update.start_moved {
+            self.log_start_changed.notify_waiters();
         }
         wakeups.wake();
-        Ok(noted)
+        Ok(update)
     }
 
     /// Returns only the high watermark and last stable offset.
-    pub(crate) fn read_nothing(&self) -> PartitionRead {
+    pub(crate) fn read_offsets(&self) -> PartitionRead {
         let replica = &self.inner.lock().replica;
         PartitionRead {
             high_watermark: replica.high_watermark().offset,
@@ -251,7 +251,7 @@ impl Partition {
     }
 
     /// Records the high watermark sent to a follower.
-    pub(crate) fn told_follower(&self, id: i32, high_watermark: i64) {
+    pub(crate) fn record_sent_high_watermark(&self, id: i32, high_watermark: i64) {
         self.inner.lock().replica.told(id, high_watermark);
     }
 
@@ -287,7 +287,7 @@ impl Partition {
     ///
     /// # Errors
     /// If the read fails or the leader epoch changed, since a follower may lack committed records.
-    pub(crate) fn read_own(
+    pub(crate) fn read_local(
         &self,
         offset: i64,
         max_bytes: usize,
@@ -298,7 +298,7 @@ impl Partition {
             leader_epoch,
             last_fetched_epoch: -1,
             log_start_offset: -1,
-            reader: Reader::Own,
+            reader: Reader::Local,
         };
         let read = self.read(&request, false);
         read.error.ok()?;
@@ -381,42 +381,42 @@ impl Partition {
         let mut inner = self.inner.lock();
         inner.replica.serve(-1).map_err(ServeError::code)?;
         let high_watermark = inner.replica.high_watermark().offset;
-        let wanted = if offset == -1 { high_watermark } else { offset };
-        if wanted < 0 || wanted > high_watermark {
+        let requested = if offset == -1 { high_watermark } else { offset };
+        if requested < 0 || requested > high_watermark {
             return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
         }
         if !inner.replica.log().config().delete {
             return Err(ErrorCode::POLICY_VIOLATION);
         }
-        let start = inner.replica.log_mut().advance_start(wanted);
+        let start = inner.replica.log_mut().advance_start(requested);
         // Wake followers immediately. Their next fetch acknowledges the new start.
         let mut wakeups = Wakeups::default();
-        inner.waiters.told(News::Grown, &mut wakeups);
+        inner.waiters.notify(PartitionEvent::Appended, &mut wakeups);
         drop(inner);
         wakeups.wake();
         Ok(start)
     }
 
-    /// Waits until all replicas selected by `counts` have reached log start `start`, and returns
-    /// the low watermark. Re-evaluates `counts` periodically to skip dead replicas.
+    /// Waits until all replicas selected by `is_alive` have reached log start `start`, and returns
+    /// the low watermark. Re-evaluates `is_alive` periodically to skip dead replicas.
     ///
     /// # Errors
     /// NOT_LEADER_OR_FOLLOWER when the leadership ends meanwhile.
-    pub(crate) async fn deleted_everywhere(
+    pub(crate) async fn wait_for_low_watermark(
         &self,
         start: i64,
-        counts: impl Fn(i32) -> bool,
+        is_alive: impl Fn(i32) -> bool,
     ) -> Result<i64, ErrorCode> {
         loop {
-            let mut moved = std::pin::pin!(self.starts.notified());
+            let mut moved = std::pin::pin!(self.log_start_changed.notified());
             // Register before checking, so that no wakeup is lost.
             moved.as_mut().enable();
-            let low = self.inner.lock().replica.low_watermark(&counts);
+            let low = self.inner.lock().replica.low_watermark(&is_alive);
             let low = low.ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
             if low >= start {
                 return Ok(low);
             }
-            tokio::time::timeout(WHO_COUNTS_INTERVAL, moved).await.ok();
+            tokio::time::timeout(LIVENESS_CHECK_INTERVAL, moved).await.ok();
         }
     }
 }
@@ -430,11 +430,12 @@ pub(super) fn join(slice: &LogSlice) -> Result<Bytes, ErrorCode> {
     for segment in &slice.segments {
         match segment {
             Segment::Bytes(bytes) => out.extend_from_slice(bytes),
-            Segment::File(part) => {
+            Segment::File(range) => {
                 let at = out.len();
-                out.resize(at + part.len as usize, 0);
-                part.file
-                    .read_exact_at(&mut out[at..], part.position)
+                out.resize(at + range.len as usize, 0);
+                range
+                    .file
+                    .read_exact_at(&mut out[at..], range.position)
                     .map_err(|_| ErrorCode::KAFKA_STORAGE_ERROR)?;
             }
         }
@@ -444,22 +445,22 @@ pub(super) fn join(slice: &LogSlice) -> Result<Bytes, ErrorCode> {
 
 /// Builds one partition's read, given the bytes `used` so far. The first with records returns a
 /// batch even above the limits, so that clients make progress (KIP-74).
-pub(crate) fn part(
-    wanted: &FetchPartition,
+pub(crate) fn read_request_for(
+    requested: &FetchPartition,
     reader: Reader,
     max_bytes: usize,
     used: usize,
 ) -> ReadRequest {
-    let partition_max = usize::try_from(wanted.partition_max_bytes).unwrap_or(0);
+    let partition_max = usize::try_from(requested.partition_max_bytes).unwrap_or(0);
     ReadRequest {
         range: ReadRange {
-            offset: wanted.fetch_offset,
+            offset: requested.fetch_offset,
             max_bytes: partition_max.min(max_bytes.saturating_sub(used)),
             min_one: used == 0,
         },
-        leader_epoch: wanted.current_leader_epoch,
-        last_fetched_epoch: wanted.last_fetched_epoch,
-        log_start_offset: wanted.log_start_offset,
+        leader_epoch: requested.current_leader_epoch,
+        last_fetched_epoch: requested.last_fetched_epoch,
+        log_start_offset: requested.log_start_offset,
         reader,
     }
 }

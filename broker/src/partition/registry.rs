@@ -32,11 +32,11 @@ use storage::log::OpenError;
 use storage::{DiskError, Folder, Writes};
 use tokio::sync::{Notify, watch};
 
-use super::directories::{Directories, Directory, Key, Place};
+use super::directories::{Directories, Directory, Key, Placement};
 use super::hosted::Partition;
 use super::moves::Moves;
+use super::resignations::is_leader_or_candidate;
 use super::settings::TopicSettings;
-use super::withdrawals::counts_on;
 use crate::clock::Clock;
 use crate::config::Configs;
 use crate::metrics::Metrics;
@@ -59,11 +59,11 @@ pub(crate) struct Partitions {
     /// The last applied image. The lock serializes updates.
     applied: Mutex<Arc<MetadataImage>>,
     /// Replicas with lost logs, and their counts of unanswered withdrawals.
-    pub(super) undecided: Mutex<BTreeMap<(Uuid, i32), u32>>,
+    pub(super) resignation_attempts: Mutex<BTreeMap<(Uuid, i32), u32>>,
     /// Incremented for every applied image.
     changes: watch::Sender<u64>,
     /// Notified when a follower of any partition can join the ISR.
-    isr_wanted: Notify,
+    isr_expansion_needed: Notify,
 }
 
 /// Log loading threads per CPU. They mostly wait for the disk.
@@ -72,7 +72,8 @@ const OPENERS_PER_CPU: usize = 2;
 const OPEN_INLINE: usize = 4;
 
 /// A desired partition: topic, currently hosted state, settings and index.
-type Wanted<'a> = (&'a Arc<TopicImage>, Option<&'a Arc<HostedTopic>>, &'a Arc<TopicSettings>, i32);
+type DesiredPartition<'a> =
+    (&'a Arc<TopicImage>, Option<&'a Arc<HostedTopic>>, &'a Arc<TopicSettings>, i32);
 
 impl Partitions {
     pub(crate) fn new(
@@ -93,9 +94,9 @@ impl Partitions {
             metrics,
             view: RwLock::default(),
             applied: Mutex::default(),
-            undecided: Mutex::default(),
+            resignation_attempts: Mutex::default(),
             changes: watch::Sender::new(0),
-            isr_wanted: Notify::new(),
+            isr_expansion_needed: Notify::new(),
         }
     }
 
@@ -109,15 +110,15 @@ impl Partitions {
     }
 
     /// Notified when some partition's in-sync replicas may grow.
-    pub(crate) fn isr_wanted(&self) -> &Notify {
-        &self.isr_wanted
+    pub(crate) fn isr_expansion_needed(&self) -> &Notify {
+        &self.isr_expansion_needed
     }
 
     /// Updates the under-replicated partitions metric.
     pub(crate) fn count_under_replicated(&self) {
         let view = self.view();
-        let lacking = view.online().filter(|partition| partition.is_under_replicated());
-        self.metrics.under_replicated.set(lacking.count() as i64);
+        let under_replicated = view.online().filter(|partition| partition.is_under_replicated());
+        self.metrics.under_replicated.set(under_replicated.count() as i64);
     }
 
     pub(crate) fn throttles(&self) -> &Throttles {
@@ -151,12 +152,12 @@ impl Partitions {
     /// Applies `image`: opens new logs, updates leaders and configs, and removes deleted replicas.
     /// Blocks on disk. A log that fails to open takes only its partition offline.
     pub(crate) fn apply(&self, image: &Arc<MetadataImage>) {
-        self.apply_over(&mut self.applied.lock(), image);
+        self.apply_locked(&mut self.applied.lock(), image);
     }
 
     /// Runs `work` exclusively of image application, so no log is opened or removed. The caller
     /// must not hold a partition lock.
-    pub(super) fn between_images(&self, work: impl FnOnce()) {
+    pub(super) fn with_image_lock(&self, work: impl FnOnce()) {
         let _applying = self.applied.lock();
         work();
     }
@@ -167,18 +168,18 @@ impl Partitions {
         // Check under the lock, since a concurrent apply may just have failed to open a log.
         if self.view().unopened().next().is_some() {
             let image = Arc::clone(&applied);
-            self.apply_over(&mut applied, &image);
+            self.apply_locked(&mut applied, &image);
         }
     }
 
-    fn apply_over(&self, applied: &mut Arc<MetadataImage>, image: &Arc<MetadataImage>) {
+    fn apply_locked(&self, applied: &mut Arc<MetadataImage>, image: &Arc<MetadataImage>) {
         let old = self.view();
         self.throttles.configure(&self.configs, image, self.clock.monotonic_ms());
         let limit = "replica.alter.log.dirs.io.max.bytes.per.second";
         self.moves.limit(self.configs.broker_long(image, limit));
         let changes = image.topics().changes_since(applied.topics());
         // Remove first, because a recreated topic reuses the same paths.
-        self.remove_what_leaves(&old, &changes, image);
+        self.remove_unassigned(&old, &changes, image);
         let mut next = PartitionsView::clone(&old);
         for change in &changes {
             if let (Some(deleted), None) = change {
@@ -191,13 +192,13 @@ impl Partitions {
             changed_or_unopened(&old, &changes, image)
         };
         let work: Vec<_> = topics.into_iter().map(|topic| (topic, old.by_id(&topic.id))).collect();
-        self.give_places(&work);
+        self.assign_directories(&work);
         for hosted in self.host_all(image, &work) {
             next.insert(Arc::new(hosted));
         }
         *applied = Arc::clone(image);
         self.publish(next);
-        self.begin_left_moves();
+        self.resume_interrupted_moves();
     }
 
     /// Publishes a new view to requests.
@@ -209,7 +210,7 @@ impl Partitions {
         self.notify_of_change();
         if offline > 0 {
             // Others may have to take over.
-            self.isr_wanted.notify_one();
+            self.isr_expansion_needed.notify_one();
         }
     }
 
@@ -220,13 +221,13 @@ impl Partitions {
 
     /// Stops and removes deleted or reassigned replicas. They stay in the current view and return a
     /// not-leader error.
-    fn remove_what_leaves(
+    fn remove_unassigned(
         &self,
         old: &PartitionsView,
         changes: &[TopicChange<'_>],
         image: &MetadataImage,
     ) {
-        let mut leaving = Vec::new();
+        let mut removed = Vec::new();
         for topic in changes.iter().filter_map(|&(before, _)| old.by_id(&before?.id)) {
             for (index, slot) in (0..).zip(&topic.slots) {
                 if image.hosts(self.node_id, &topic.id, index) {
@@ -234,15 +235,15 @@ impl Partitions {
                 }
                 match slot {
                     Slot::Online(partition) => partition.remove(),
-                    Slot::Offline | Slot::NoRoom | Slot::Lost => {}
-                    Slot::Elsewhere => continue,
+                    Slot::Offline | Slot::NoSpace | Slot::Lost => {}
+                    Slot::NotHosted => continue,
                 }
                 let topic_id = Some(topic.id.to_string());
-                let folder = Folder { topic: topic.name.to_string(), partition: index, topic_id };
-                leaving.push(((topic.id, index), folder));
+                let dir = Folder { topic: topic.name.to_string(), partition: index, topic_id };
+                removed.push(((topic.id, index), dir));
             }
         }
-        self.remove_logs(&leaving);
+        self.remove_logs(&removed);
     }
 
     fn host_all(
@@ -252,10 +253,10 @@ impl Partitions {
     ) -> Vec<HostedTopic> {
         let settings: Vec<_> = work
             .iter()
-            .map(|(topic, _)| Arc::new(TopicSettings::of(&self.configs, image, topic)))
+            .map(|(topic, _)| Arc::new(TopicSettings::resolve(&self.configs, image, topic)))
             .collect();
-        let partitions = work.iter().zip(&settings).flat_map(|((topic, known), settings)| {
-            topic.iter().map(move |(index, _)| (*topic, *known, settings, index))
+        let partitions = work.iter().zip(&settings).flat_map(|((topic, existing), settings)| {
+            topic.iter().map(move |(index, _)| (*topic, *existing, settings, index))
         });
         let partitions: Vec<_> = partitions.collect();
         let mut slots = self.host_partitions(&partitions).into_iter();
@@ -268,49 +269,50 @@ impl Partitions {
     }
 
     /// Hosts partitions, on several threads if there are many; one topic may have thousands.
-    fn host_partitions(&self, partitions: &[Wanted<'_>]) -> Vec<Slot> {
-        let host_some = |some: &[Wanted<'_>]| some.iter().map(|p| self.host(p)).collect::<Vec<_>>();
+    fn host_partitions(&self, partitions: &[DesiredPartition<'_>]) -> Vec<Slot> {
+        let host_chunk =
+            |chunk: &[DesiredPartition<'_>]| chunk.iter().map(|p| self.host(p)).collect::<Vec<_>>();
         if partitions.len() <= OPEN_INLINE {
-            return host_some(partitions);
+            return host_chunk(partitions);
         }
         let cpus = std::thread::available_parallelism().map_or(1, usize::from);
-        let share = partitions.len().div_ceil(cpus * OPENERS_PER_CPU).max(1);
+        let chunk_size = partitions.len().div_ceil(cpus * OPENERS_PER_CPU).max(1);
         std::thread::scope(|scope| {
             let chunks: Vec<_> = partitions
-                .chunks(share)
-                .map(|chunk| (scope.spawn(|| host_some(chunk)), chunk))
+                .chunks(chunk_size)
+                .map(|chunk| (scope.spawn(|| host_chunk(chunk)), chunk))
                 .collect();
             let mut slots = Vec::with_capacity(partitions.len());
             for (thread, chunk) in chunks {
                 // If a thread panicked, rerun its chunk here to surface the bug.
-                slots.extend(thread.join().unwrap_or_else(|_| host_some(chunk)));
+                slots.extend(thread.join().unwrap_or_else(|_| host_chunk(chunk)));
             }
             slots
         })
     }
 
-    fn host(&self, (topic, known, settings, index): &Wanted<'_>) -> Slot {
+    fn host(&self, (topic, existing, settings, index): &DesiredPartition<'_>) -> Slot {
         let index = *index;
-        let slot = known.and_then(|known| known.slots.get(index as usize));
-        let Some(partition) = topic.partition(index) else { return Slot::Elsewhere };
+        let slot = existing.and_then(|existing| existing.slots.get(index as usize));
+        let Some(partition) = topic.partition(index) else { return Slot::NotHosted };
         if !partition.replicas.contains(&self.node_id) {
-            return Slot::Elsewhere;
+            return Slot::NotHosted;
         }
         let lists = (&settings.throttled_leaders, &settings.throttled_followers);
-        let marks = Marks::of((self.node_id, index), lists, &partition.adding_replicas);
+        let throttle_marks = Marks::of((self.node_id, index), lists, &partition.adding_replicas);
         match slot {
             Some(Slot::Online(online)) => {
                 online.configure(Arc::clone(settings), rules(settings, partition));
-                online.mark(marks);
+                online.set_throttles(throttle_marks);
                 online.assign(partition, self.clock.monotonic_ms() as i64);
                 Slot::Online(Arc::clone(online))
             }
             Some(Slot::Offline) => Slot::Offline,
-            Some(Slot::NoRoom) if self.has_no_space(&(topic.id, index)) => Slot::NoRoom,
+            Some(Slot::NoSpace) if self.has_no_space(&(topic.id, index)) => Slot::NoSpace,
             _ => {
                 let slot = self.open(topic, index, partition, settings);
                 if let Slot::Online(opened) = &slot {
-                    opened.mark(marks);
+                    opened.set_throttles(throttle_marks);
                 }
                 slot
             }
@@ -324,15 +326,15 @@ impl Partitions {
         partition: &PartitionImage,
         settings: &Arc<TopicSettings>,
     ) -> Slot {
-        let home = match self.home_of(&(topic.id, index)) {
-            Ok(home) => home,
+        let directory = match self.directory_for(&(topic.id, index)) {
+            Ok(directory) => directory,
             Err(slot) => return slot,
         };
-        if self.has_lost(&home.log_dir, topic, index, partition) {
+        if self.has_lost(&directory.log_dir, topic, index, partition) {
             return Slot::Lost;
         }
         let (id, config) = (topic.id.to_string(), settings.log.clone());
-        match home.log_dir.open_log(&topic.name, index, &id, config, self.clock.now_ms()) {
+        match directory.log_dir.open_log(&topic.name, index, &id, config, self.clock.now_ms()) {
             Ok((log, report)) => {
                 if report.truncated_bytes > 0 {
                     tracing::warn!(
@@ -341,7 +343,7 @@ impl Partitions {
                         report.truncated_bytes, report.reason.as_deref().unwrap_or_default(),
                     );
                 }
-                let high_watermark = home.log_dir.high_watermark(&topic.name, index);
+                let high_watermark = directory.log_dir.high_watermark(&topic.name, index);
                 let replica = Replica::open(
                     self.node_id,
                     log,
@@ -352,19 +354,19 @@ impl Partitions {
                     self.clock.monotonic_ms() as i64,
                 );
                 let name = (topic.name.clone(), topic.id, index);
-                let (settings, home) = (Arc::clone(settings), Arc::clone(home));
-                Slot::Online(Arc::new(Partition::new(name, replica, settings, home)))
+                let (settings, directory) = (Arc::clone(settings), Arc::clone(directory));
+                Slot::Online(Arc::new(Partition::new(name, replica, settings, directory)))
             }
             Err(error) => {
                 tracing::error!(topic = %topic.name, partition = index, "partition is offline: {error}");
                 match error {
                     OpenError::Disk(error) if error.is_transient() => {
-                        home.gate.refused(&error);
-                        Slot::NoRoom
+                        directory.gate.report_error(&error);
+                        Slot::NoSpace
                     }
                     OpenError::Disk(error) if error.leaves_in_doubt() => {
                         // As with any failed write, the directory stays unwritable until restart.
-                        home.gate.refused(&error);
+                        directory.gate.report_error(&error);
                         Slot::Offline
                     }
                     // An unreadable or corrupt log affects only this partition. The cause is
@@ -376,7 +378,7 @@ impl Partitions {
     }
 
     /// Takes replicas in newly failed directories offline so that others take over
-    /// ([`crate::partition::withdrawals`]). A failure of the first directory stops the process
+    /// ([`crate::partition::resignations`]). A failure of the first directory stops the process
     /// instead.
     pub(in crate::partition) fn close_failed(&self) {
         self.metrics.offline_log_dirs.set(self.directories.offline() as i64);
@@ -385,12 +387,12 @@ impl Partitions {
         let mut next = PartitionsView::clone(&view);
         let mut count = 0;
         for topic in view.topics() {
-            let fails = |slot: &Slot| matches!(slot, Slot::Online(of) if self.has_lost_home(of));
+            let fails = |slot: &Slot| matches!(slot, Slot::Online(partition) if self.is_in_failed_directory(partition));
             if !topic.slots.iter().any(fails) {
                 continue;
             }
             let slots = topic.slots.iter().map(|slot| match slot {
-                Slot::Online(partition) if self.has_lost_home(partition) => {
+                Slot::Online(partition) if self.is_in_failed_directory(partition) => {
                     partition.take_offline();
                     count += 1;
                     Slot::Offline
@@ -409,71 +411,73 @@ impl Partitions {
         }
     }
 
-    fn has_lost_home(&self, partition: &Partition) -> bool {
-        let home = partition.home();
-        home.has_failed() && !Arc::ptr_eq(&home, self.directories.first())
+    fn is_in_failed_directory(&self, partition: &Partition) -> bool {
+        let directory = partition.directory();
+        directory.has_failed() && !Arc::ptr_eq(&directory, self.directories.first())
     }
 
     /// Assigns directories to unplaced replicas before their logs are created. A replica whose
     /// directory is gone must withdraw first.
-    fn give_places(&self, work: &[(&Arc<TopicImage>, Option<&Arc<HostedTopic>>)]) {
+    fn assign_directories(&self, work: &[(&Arc<TopicImage>, Option<&Arc<HostedTopic>>)]) {
         let mut new = Vec::new();
-        for (topic, known) in work {
+        for (topic, existing) in work {
             for (index, partition) in topic.iter() {
-                let slot = known.and_then(|known| known.slots.get(index as usize));
-                let is_known = matches!(slot, Some(Slot::Online(_) | Slot::Offline));
-                if is_known || !partition.replicas.contains(&self.node_id) {
+                let slot = existing.and_then(|existing| existing.slots.get(index as usize));
+                let is_placed = matches!(slot, Some(Slot::Online(_) | Slot::Offline));
+                if is_placed || !partition.replicas.contains(&self.node_id) {
                     continue;
                 }
                 let key = (topic.id, index);
-                match self.directories.place(&key) {
-                    Some(Place::In(_) | Place::Closed) => {}
-                    Some(Place::Gone { .. }) if self.misses_log(topic, index, partition) => {}
-                    Some(Place::Gone { .. }) | None => new.push((key, &*topic.name)),
+                match self.directories.placement(&key) {
+                    Some(Placement::Online(_) | Placement::Offline) => {}
+                    Some(Placement::Missing { .. })
+                        if self.is_log_missing(topic, index, partition) => {}
+                    Some(Placement::Missing { .. }) | None => new.push((key, &*topic.name)),
                 }
             }
         }
-        if let Err(error) = self.directories.give_places(&new) {
+        if let Err(error) = self.directories.assign_directories(&new) {
             tracing::error!("new partitions have no log directory yet: {error}");
-            self.directories.first().gate.refused(&error);
+            self.directories.first().gate.report_error(&error);
         }
     }
 
     /// Returns the directory in which to open the log, or else the replica's interim state.
-    fn home_of(&self, key: &Key) -> Result<&Arc<Directory>, Slot> {
-        let place = self.directories.place(key).ok_or(Slot::NoRoom)?;
-        match self.directories.at(place) {
-            Some(home) if !home.has_failed() => Ok(home),
-            None if place != Place::Closed => Err(Slot::Lost),
+    fn directory_for(&self, key: &Key) -> Result<&Arc<Directory>, Slot> {
+        let placement = self.directories.placement(key).ok_or(Slot::NoSpace)?;
+        match self.directories.at(placement) {
+            Some(directory) if !directory.has_failed() => Ok(directory),
+            None if placement != Placement::Offline => Err(Slot::Lost),
             _ => Err(Slot::Offline),
         }
     }
 
     /// Whether the directory that the replica's log goes to is full.
     fn has_no_space(&self, key: &Key) -> bool {
-        let home = self.directories.place(key).and_then(|place| self.directories.at(place));
-        home.unwrap_or(self.directories.first()).gate.writes() == Writes::Full
+        let directory =
+            self.directories.placement(key).and_then(|placement| self.directories.at(placement));
+        directory.unwrap_or(self.directories.first()).gate.writes() == Writes::Full
     }
 
     /// Removes the logs of replicas that are not this node's any more.
-    fn remove_logs(&self, leaving: &[(Key, Folder)]) {
-        let mut folders: BTreeMap<usize, Vec<Folder>> = BTreeMap::new();
-        for (key, folder) in leaving {
-            match self.directories.place(key) {
-                Some(Place::In(at) | Place::Gone { copy: Some(at) }) => {
-                    folders.entry(at).or_default().push(folder.clone());
+    fn remove_logs(&self, removed: &[(Key, Folder)]) {
+        let mut dirs: BTreeMap<usize, Vec<Folder>> = BTreeMap::new();
+        for (key, dir) in removed {
+            match self.directories.placement(key) {
+                Some(Placement::Online(at) | Placement::Missing { copy: Some(at) }) => {
+                    dirs.entry(at).or_default().push(dir.clone());
                 }
                 // The next start finds it, if the directory is back.
-                Some(Place::Closed | Place::Gone { copy: None }) | None => {}
+                Some(Placement::Offline | Placement::Missing { copy: None }) | None => {}
             }
         }
-        for (at, folders) in folders {
+        for (at, dirs) in dirs {
             let directory = &self.directories.open()[at];
-            for error in directory.log_dir.remove_logs(&folders) {
+            for error in directory.log_dir.remove_logs(&dirs) {
                 tracing::error!("cannot remove a deleted partition: {error}");
             }
         }
-        let keys: Vec<Key> = leaving.iter().map(|(key, _)| *key).collect();
+        let keys: Vec<Key> = removed.iter().map(|(key, _)| *key).collect();
         self.directories.forget(&keys);
     }
 
@@ -482,36 +486,38 @@ impl Partitions {
     /// entries are removed. A failed rename affects no other partition.
     ///
     /// With several log directories, also locates each replica and sets aside duplicates.
-    pub(crate) fn put_strays_aside(&self, image: &MetadataImage) -> Result<(), DiskError> {
+    pub(crate) fn rename_stray_logs(&self, image: &MetadataImage) -> Result<(), DiskError> {
         let mut found: HashMap<Key, Vec<usize>> = HashMap::new();
         for (at, directory) in self.directories.open().iter().enumerate() {
-            let folders = match self.take_stock(directory, image) {
+            let dirs = match self.scan_directory(directory, image) {
                 Err(error) if at > 0 => {
                     tracing::error!("the replicas in {} are offline: {error}", directory.name);
-                    directory.gate.refused(&error);
+                    directory.gate.report_error(&error);
                     continue;
                 }
-                folders => folders?,
+                dirs => dirs?,
             };
-            for folder in folders {
-                if let Some(topic) = image.topic(&folder.topic) {
-                    found.entry((topic.id, folder.partition)).or_default().push(at);
+            for dir in dirs {
+                if let Some(topic) = image.topic(&dir.topic) {
+                    found.entry((topic.id, dir.partition)).or_default().push(at);
                 }
             }
-            self.find_left_moves(directory);
+            self.find_interrupted_moves(directory);
         }
-        if !self.directories.have_notes() {
+        if !self.directories.has_placement_file() {
             return Ok(());
         }
         let replicas = self.replicas_with(image, found);
-        let prefers = |key: &Key, other: usize, noted: usize| {
+        let prefers = |key: &Key, other: usize, recorded: usize| {
             let Some(topic) = image.topic_by_id(&key.0) else { return false };
             let holds =
                 |at: usize| self.directories.open()[at].log_dir.holds_records(&topic.name, key.1);
             // For a non-essential replica, prefer the data on disk over the recorded placement,
             // since the disk may have been swapped temporarily.
-            let counts = topic.partition(key.1).is_some_and(|of| counts_on(of, self.node_id));
-            !counts && !holds(noted) && holds(other)
+            let counts = topic
+                .partition(key.1)
+                .is_some_and(|partition| is_leader_or_candidate(partition, self.node_id));
+            !counts && !holds(recorded) && holds(other)
         };
         for ((topic_id, partition), at) in self.directories.found(&replicas, prefers)? {
             let Some(topic) = image.topic_by_id(&topic_id) else { continue };
@@ -528,12 +534,12 @@ impl Partitions {
     }
 
     /// Deletes this directory's incomplete future logs and queues their moves again.
-    fn find_left_moves(&self, directory: &Arc<Directory>) {
+    fn find_interrupted_moves(&self, directory: &Arc<Directory>) {
         match directory.log_dir.remove_futures() {
             Ok(futures) => {
                 for (topic_id, partition) in futures {
                     if let Ok(topic_id) = topic_id.parse() {
-                        self.moves.were_left((topic_id, partition), directory);
+                        self.moves.record_interrupted((topic_id, partition), directory);
                     }
                 }
             }
@@ -542,16 +548,17 @@ impl Partitions {
     }
 
     /// Sets aside one log directory's strays and returns its remaining partitions.
-    fn take_stock(
+    fn scan_directory(
         &self,
         directory: &Arc<Directory>,
         image: &MetadataImage,
     ) -> Result<Vec<Folder>, DiskError> {
         let (id, log_dir) = (self.node_id, &directory.log_dir);
-        let is_here = |Folder { topic, partition, topic_id }: &Folder| {
+        let is_assigned = |Folder { topic, partition, topic_id }: &Folder| {
             image.claims(id, topic, *partition, topic_id.as_deref())
         };
-        let (here, strays): (Vec<_>, Vec<_>) = log_dir.folders()?.into_iter().partition(is_here);
+        let (assigned, strays): (Vec<_>, Vec<_>) =
+            log_dir.folders()?.into_iter().partition(is_assigned);
         for Folder { topic, partition, .. } in &strays {
             tracing::warn!(%topic, partition, "no replica on this node owns this directory: renaming it to `…-stray`");
         }
@@ -559,7 +566,7 @@ impl Partitions {
         for error in log_dir.put_all_aside(&strays) {
             tracing::error!("cannot rename an unowned directory: {error}");
         }
-        Ok(here)
+        Ok(assigned)
     }
 
     /// Returns each local replica with the log directories that have, or should have, its log.
@@ -574,13 +581,13 @@ impl Partitions {
                 if !partition.replicas.contains(&self.node_id) {
                     continue;
                 }
-                let mut folders = found.remove(&(topic.id, index)).unwrap_or_default();
+                let mut dirs = found.remove(&(topic.id, index)).unwrap_or_default();
                 let first = &self.directories.first().log_dir;
                 // The log is lost, which must be reported before it is recreated.
-                if folders.is_empty() && first.has_lost(&topic.name, index).unwrap_or(false) {
-                    folders.push(0);
+                if dirs.is_empty() && first.has_lost(&topic.name, index).unwrap_or(false) {
+                    dirs.push(0);
                 }
-                replicas.push(((topic.id, index), folders));
+                replicas.push(((topic.id, index), dirs));
             }
         }
         replicas

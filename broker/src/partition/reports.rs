@@ -44,7 +44,7 @@ pub(crate) fn log_dirs(
                 is_future_key,
             });
         };
-        add(&partition.home(), partition.size_and_lag(), false);
+        add(&partition.directory(), partition.size_and_lag(), false);
         if let Some((size, lag, to)) = partition.future() {
             add(&to, (size, lag), true);
         }

@@ -60,11 +60,11 @@ impl TopicSettings {
     }
 
     /// Returns a topic's effective settings, clamped to the ranges that a log supports.
-    pub(crate) fn of(configs: &Configs, image: &MetadataImage, topic: &TopicImage) -> Self {
+    pub(crate) fn resolve(configs: &Configs, image: &MetadataImage, topic: &TopicImage) -> Self {
         let long = |key: &str| configs.topic_long(image, topic, key);
         let text = |key: &str| configs.topic(image, topic, key);
         let policy = text("cleanup.policy");
-        let has_policy = |wanted: &str| policy.split(',').any(|item| item.trim() == wanted);
+        let has_policy = |name: &str| policy.split(',').any(|item| item.trim() == name);
         let timestamp_type = match text("message.timestamp.type").as_str() {
             "LogAppendTime" => TimestampType::LogAppendTime,
             _ => TimestampType::CreateTime,
@@ -78,7 +78,7 @@ impl TopicSettings {
         let compression = Compression::from_name(&text("compression.type"));
         let flush_messages = long("flush.messages").max(1);
         // Only closed segments are compacted.
-        let longest_ms = compaction.map_or(i64::MAX, |rules| rules.max_lag_ms);
+        let max_lag_ms = compaction.map_or(i64::MAX, |rules| rules.max_lag_ms);
         let is_importing = !text(IMPORT_CONFIG).is_empty();
         // A partial copy has other segments than its source, so retention could delete records that
         // the source still has. The importer advances the log start offset instead.
@@ -87,7 +87,7 @@ impl TopicSettings {
             log: LogConfig {
                 segment_bytes: long("segment.bytes").clamp(MIN_SEGMENT_BYTES, MAX_SEGMENT_BYTES)
                     as u32,
-                segment_ms: long("segment.ms").min(longest_ms).max(1),
+                segment_ms: long("segment.ms").min(max_lag_ms).max(1),
                 segment_index_bytes: long("segment.index.bytes").clamp(8, MAX_SEGMENT_BYTES) as u32,
                 index_interval_bytes: long("index.interval.bytes").clamp(0, MAX_SEGMENT_BYTES)
                     as u32,
@@ -134,17 +134,17 @@ impl TopicSettings {
 
     /// Returns a partition's log config, with per-partition jitter so that segments do not all roll
     /// together.
-    pub(crate) fn log_of(&self, (topic_id, index): (Uuid, i32)) -> LogConfig {
+    pub(crate) fn log_config_for(&self, (topic_id, index): (Uuid, i32)) -> LogConfig {
         // The jitter applies to all of a partition's segments, so cap it to keep them from being
         // tiny.
-        let most = self.segment_jitter_ms.min(self.log.segment_ms / 2);
-        if most <= 0 {
+        let max_jitter_ms = self.segment_jitter_ms.min(self.log.segment_ms / 2);
+        if max_jitter_ms <= 0 {
             return self.log.clone();
         }
         let mut hasher = DefaultHasher::new();
         (topic_id, index).hash(&mut hasher);
-        let earlier = (hasher.finish() % (most.unsigned_abs() + 1)) as i64;
-        LogConfig { segment_ms: self.log.segment_ms - earlier, ..self.log.clone() }
+        let jitter_ms = (hasher.finish() % (max_jitter_ms.unsigned_abs() + 1)) as i64;
+        LogConfig { segment_ms: self.log.segment_ms - jitter_ms, ..self.log.clone() }
     }
 }
 
@@ -207,7 +207,7 @@ mod tests {
             let value = Some(value);
             image.apply(&MetadataRecord::Config { resource, key, value }).unwrap();
         }
-        TopicSettings::of(&configs, &image, image.topic("t").unwrap())
+        TopicSettings::resolve(&configs, &image, image.topic("t").unwrap())
     }
 
     #[test]
@@ -217,18 +217,19 @@ mod tests {
             ("log.flush.interval.messages", "5"),
             ("log.flush.scheduler.interval.ms", "70"),
         ];
-        let of_broker = settings(&[], &broker);
-        assert_eq!((of_broker.flush_messages, of_broker.flush_ms), (5, 70));
-        assert!(!of_broker.rules.flush_before_ack);
-        let of_topic = settings(&[("flush.messages", "1"), ("flush.ms", "8")], &broker);
-        assert_eq!((of_topic.flush_messages, of_topic.flush_ms), (1, 8));
-        assert!(of_topic.rules.flush_before_ack, "each record is flushed");
+        let from_broker = settings(&[], &broker);
+        assert_eq!((from_broker.flush_messages, from_broker.flush_ms), (5, 70));
+        assert!(!from_broker.rules.flush_before_ack);
+        let from_topic = settings(&[("flush.messages", "1"), ("flush.ms", "8")], &broker);
+        assert_eq!((from_topic.flush_messages, from_topic.flush_ms), (1, 8));
+        assert!(from_topic.rules.flush_before_ack, "each record is flushed");
     }
 
     #[test]
     fn import_suspends_retention() {
         let topic = [("retention.ms", "5"), ("retention.bytes", "7"), (IMPORT_CONFIG, "source")];
-        let limits = |of: TopicSettings| (of.log.retention_ms, of.log.retention_bytes);
+        let limits =
+            |settings: TopicSettings| (settings.log.retention_ms, settings.log.retention_bytes);
         assert_eq!(limits(settings(&topic, &[])), (-1, -1));
         assert_eq!(limits(settings(&topic[..2], &[])), (5, 7));
     }
@@ -249,7 +250,9 @@ mod tests {
     fn segment_jitter_differs_per_partition() {
         let topic = [("segment.ms", "1000"), ("segment.jitter.ms", "100")];
         let times = |settings: &TopicSettings| -> BTreeSet<i64> {
-            (0..50).map(|index| settings.log_of((Uuid([1; 16]), index)).segment_ms).collect()
+            (0..50)
+                .map(|index| settings.log_config_for((Uuid([1; 16]), index)).segment_ms)
+                .collect()
         };
         let spread = times(&settings(&topic, &[]));
         assert!(spread.len() > 20 && spread.iter().all(|ms| (900..=1000).contains(ms)));

@@ -7,7 +7,7 @@ use protocol::ErrorCode;
 use protocol::records::{Batch, TransactionMarker};
 use storage::producers::{MarkerError, ProducerState, SequenceCheck, SequenceError, Verification};
 
-use super::hosted::{Accepted, Partition, Refusal};
+use super::hosted::{Accepted, Partition, ProduceError};
 use super::registry::Partitions;
 use super::waiters::CommitWait;
 
@@ -40,15 +40,15 @@ impl Partitions {
         let partition = self.get(topic, partition)?;
         let wait = CommitWait::new();
         let accepted = partition.append_marker(&marker, &wait, self.now_ms());
-        let accepted = accepted.map_err(|refusal| refusal.code)?;
-        wait.ended_within(MARKER_TIMEOUT).await.all()?;
+        let accepted = accepted.map_err(|error| error.code)?;
+        wait.wait_timeout(MARKER_TIMEOUT).await.all()?;
         Ok(accepted.base_offset)
     }
 }
 
 impl Partition {
     /// Starts a verification before the coordinator is queried. The transaction's first append must
-    /// present the result. Returns `None` if it is already open here. `is_epoch_raised` is whether
+    /// present the result. Returns `None` if it is already open here. `supports_epoch_bump` is whether
     /// the producer's epoch is bumped per transaction.
     ///
     /// # Errors
@@ -58,15 +58,16 @@ impl Partition {
         producer_id: i64,
         producer_epoch: i16,
         base_sequence: i32,
-        is_epoch_raised: bool,
+        supports_epoch_bump: bool,
         now_ms: i64,
     ) -> Result<Option<Verification>, ErrorCode> {
         let replica = &mut self.inner.lock().replica;
         replica.serve(-1).map_err(|error| error.code())?;
         let producers = replica.log_mut().producers_mut();
         let batch = (producer_epoch, base_sequence);
-        let begun = producers.begin_verification(producer_id, batch, is_epoch_raised, now_ms);
-        begun.map_err(|error| sequence_error(&error))
+        let verification =
+            producers.begin_verification(producer_id, batch, supports_epoch_bump, now_ms);
+        verification.map_err(|error| sequence_error(&error))
     }
 
     /// Appends a coordinator's batch with acks=all, fenced by the leader epoch. `wait` completes on
@@ -75,19 +76,19 @@ impl Partition {
     /// # Errors
     /// As for a produce, plus INVALID_PRODUCER_EPOCH, or INVALID_TXN_STATE if the transaction is
     /// neither open nor verified.
-    pub(crate) fn append_own(
+    pub(crate) fn append_local(
         self: &Arc<Self>,
         batch: &Batch,
         leader_epoch: i32,
         verification: Option<Verification>,
         wait: &Arc<CommitWait>,
         now_ms: i64,
-    ) -> Result<Accepted, Refusal> {
+    ) -> Result<Accepted, ProduceError> {
         let timestamp_type = self.settings().timestamp_type;
         let wait = Some((wait, 0));
         self.append_batch(batch, timestamp_type, leader_epoch, wait, now_ms, |log| {
             let checked = log.producers().check_transaction(batch.header(), verification);
-            checked.map(|()| SequenceCheck::Append).map_err(|error| sequence_refusal(&error))
+            checked.map(|()| SequenceCheck::Append).map_err(|error| sequence_produce_error(&error))
         })
     }
 
@@ -97,18 +98,18 @@ impl Partition {
         marker: &Marker,
         wait: &Arc<CommitWait>,
         now_ms: i64,
-    ) -> Result<Accepted, Refusal> {
+    ) -> Result<Accepted, ProduceError> {
         let Marker { producer_id, producer_epoch: epoch, .. } = *marker;
         let (coordinator_epoch, is_commit) = (marker.coordinator_epoch, marker.is_commit);
         let record = TransactionMarker { coordinator_epoch, is_commit };
         let batch = record.batch(producer_id, epoch, now_ms).and_then(|batch| Batch::parse(&batch));
-        let batch = batch.map_err(|_| Refusal::of(ErrorCode::UNKNOWN_SERVER_ERROR))?;
+        let batch = batch.map_err(|_| ProduceError::new(ErrorCode::UNKNOWN_SERVER_ERROR))?;
         let timestamp_type = self.settings().timestamp_type;
         let wait = Some((wait, 0));
         self.append_batch(&batch, timestamp_type, -1, wait, now_ms, |log| {
             let version = marker.transaction_version;
             let checked = log.producers().check_marker(producer_id, epoch, &record, version);
-            checked.map(|()| SequenceCheck::Append).map_err(|error| marker_refusal(&error))
+            checked.map(|()| SequenceCheck::Append).map_err(|error| marker_produce_error(&error))
         })
     }
 
@@ -129,14 +130,14 @@ fn sequence_error(error: &SequenceError) -> ErrorCode {
     }
 }
 
-pub(super) fn sequence_refusal(error: &SequenceError) -> Refusal {
-    Refusal { message: Some(error.to_string()), ..Refusal::of(sequence_error(error)) }
+pub(super) fn sequence_produce_error(error: &SequenceError) -> ProduceError {
+    ProduceError { message: Some(error.to_string()), ..ProduceError::new(sequence_error(error)) }
 }
 
-fn marker_refusal(error: &MarkerError) -> Refusal {
+fn marker_produce_error(error: &MarkerError) -> ProduceError {
     let code = match error {
         MarkerError::OldEpoch { .. } => ErrorCode::INVALID_PRODUCER_EPOCH,
         MarkerError::OldCoordinator { .. } => ErrorCode::TRANSACTION_COORDINATOR_FENCED,
     };
-    Refusal { message: Some(error.to_string()), ..Refusal::of(code) }
+    ProduceError { message: Some(error.to_string()), ..ProduceError::new(code) }
 }

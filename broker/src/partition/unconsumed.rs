@@ -38,7 +38,7 @@ impl Partition {
         &self,
         range: Range<i64>,
     ) -> Result<Option<Unconsumed>, ErrorCode> {
-        let stable = self.read_nothing().last_stable_offset;
+        let stable = self.read_offsets().last_stable_offset;
         let (mut offset, mut skipped) = (range.start, 0);
         while offset < range.end {
             // Records behind an open transaction count, so that a hanging one shows as lag.

@@ -48,8 +48,8 @@ impl CommitWait {
 
     /// Returns the outcome if every partition has committed or failed, without waiting.
     pub(crate) fn outcome(&self) -> Option<CommitOutcome> {
-        let is_over = self.remaining.load(Ordering::Acquire) == 0;
-        is_over.then(|| self.so_far(false))
+        let is_complete = self.remaining.load(Ordering::Acquire) == 0;
+        is_complete.then(|| self.snapshot(false))
     }
 
     /// Waits until each partition has committed or failed.
@@ -62,12 +62,12 @@ impl CommitWait {
     }
 
     /// Like [`CommitWait::ended`], with a timeout.
-    pub(crate) async fn ended_within(&self, timeout: Duration) -> CommitOutcome {
+    pub(crate) async fn wait_timeout(&self, timeout: Duration) -> CommitOutcome {
         let ended = tokio::time::timeout(timeout, self.ended()).await;
-        ended.unwrap_or_else(|_| self.so_far(true))
+        ended.unwrap_or_else(|_| self.snapshot(true))
     }
 
-    fn so_far(&self, timed_out: bool) -> CommitOutcome {
+    fn snapshot(&self, timed_out: bool) -> CommitOutcome {
         CommitOutcome { parts: self.parts.lock().clone(), timed_out }
     }
 
@@ -78,10 +78,10 @@ impl CommitWait {
 
     fn commit(&self, part: usize) {
         self.record_committed(part);
-        self.end_one();
+        self.complete_one();
     }
 
-    fn end_one(&self) {
+    fn complete_one(&self) {
         if self.remaining.fetch_sub(1, Ordering::AcqRel) == 1 {
             self.waker.wake();
         }
@@ -89,7 +89,7 @@ impl CommitWait {
 
     fn fail(&self, part: usize, code: ErrorCode) {
         self.parts.lock().failed.push((part, code));
-        self.end_one();
+        self.complete_one();
     }
 }
 
@@ -151,13 +151,13 @@ impl FetchWait {
 ///
 /// Idle partitions are never scanned.
 #[derive(Debug, Default)]
-pub(crate) struct SessionNews {
+pub(crate) struct SessionEvents {
     slots: Mutex<Vec<u32>>,
     wait: Arc<FetchWait>,
-    over: AtomicBool,
+    closed: AtomicBool,
 }
 
-impl SessionNews {
+impl SessionEvents {
     /// Waits until a log grows or a role changes. High watermark updates do not wake it, and are
     /// sent with the next response.
     pub(crate) async fn woken(&self) {
@@ -166,16 +166,16 @@ impl SessionNews {
 
     /// Ends the session and wakes its waiting fetch.
     pub(crate) fn end(&self) {
-        self.over.store(true, Ordering::Release);
+        self.closed.store(true, Ordering::Release);
         self.wait.wake();
     }
 
     /// Whether the follower has left the session.
-    pub(crate) fn is_over(&self) -> bool {
-        self.over.load(Ordering::Acquire)
+    pub(crate) fn is_closed(&self) -> bool {
+        self.closed.load(Ordering::Acquire)
     }
 
-    /// Drains the changed slots, each once. Call [`Watched::looked_at`] before reading each.
+    /// Drains the changed slots, each once. Call [`Subscription::rearm`] before reading each.
     pub(crate) fn take(&self) -> Vec<u32> {
         std::mem::take(&mut *self.slots.lock())
     }
@@ -183,25 +183,25 @@ impl SessionNews {
 
 /// A partition's subscription in a session. Dropping it unsubscribes.
 #[derive(Debug)]
-pub(crate) struct Watched {
-    news: Arc<SessionNews>,
+pub(crate) struct Subscription {
+    events: Arc<SessionEvents>,
     slot: u32,
     queued: AtomicBool,
 }
 
-impl Watched {
-    pub(crate) fn new(news: &Arc<SessionNews>, slot: u32) -> Arc<Self> {
-        Arc::new(Self { news: Arc::clone(news), slot, queued: AtomicBool::new(false) })
+impl Subscription {
+    pub(crate) fn new(events: &Arc<SessionEvents>, slot: u32) -> Arc<Self> {
+        Arc::new(Self { events: Arc::clone(events), slot, queued: AtomicBool::new(false) })
     }
 
     /// Re-arms change notification.
-    pub(crate) fn looked_at(&self) {
+    pub(crate) fn rearm(&self) {
         self.queued.store(false, Ordering::Release);
     }
 
     fn queue(&self) {
         if !self.queued.swap(true, Ordering::AcqRel) {
-            self.news.slots.lock().push(self.slot);
+            self.events.slots.lock().push(self.slot);
         }
     }
 }
@@ -219,7 +219,7 @@ pub(super) struct Waiters {
     /// Local fetchers waiting for a flush.
     flushes: Vec<Weak<FetchWait>>,
     /// Followers' fetch sessions, kept until dropped. At most a few per follower.
-    sessions: Vec<Weak<Watched>>,
+    sessions: Vec<Weak<Subscription>>,
 }
 
 /// A produce, and which part of it waits here.
@@ -227,9 +227,9 @@ type Part = (Arc<CommitWait>, usize);
 
 /// The event that a fetch waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum News {
+pub(crate) enum PartitionEvent {
     Committed,
-    Grown,
+    Appended,
     Flushed,
 }
 
@@ -249,7 +249,7 @@ impl Waiters {
         // A duplicate batch may wait for a lower offset than earlier entries.
         let at = match self.commits.back() {
             Some((last, _)) if *last > offset => {
-                self.commits.partition_point(|(wanted, _)| *wanted <= offset)
+                self.commits.partition_point(|(awaited, _)| *awaited <= offset)
             }
             _ => self.commits.len(),
         };
@@ -257,8 +257,8 @@ impl Waiters {
     }
 
     /// Registers `wait` for the next event only.
-    pub(super) fn add_fetch(&mut self, wait: &Arc<FetchWait>, news: News) {
-        let list = self.list(news);
+    pub(super) fn add_fetch(&mut self, wait: &Arc<FetchWait>, event: PartitionEvent) {
+        let list = self.list(event);
         // Prune abandoned waits, which would accumulate on an idle partition.
         list.retain(|other| other.strong_count() > 0);
         if !list.iter().any(|other| std::ptr::eq(other.as_ptr(), Arc::as_ptr(wait))) {
@@ -267,17 +267,17 @@ impl Waiters {
     }
 
     /// Subscribes a session to all events.
-    pub(super) fn add_session(&mut self, watched: &Arc<Watched>) {
+    pub(super) fn add_session(&mut self, subscription: &Arc<Subscription>) {
         self.sessions.retain(|other| other.strong_count() > 0);
-        self.sessions.push(Arc::downgrade(watched));
+        self.sessions.push(Arc::downgrade(subscription));
     }
 
     /// Queues this partition in all sessions and collects their wakeups.
-    fn tell_sessions(&self, wakeups: Option<&mut Wakeups>) {
-        let told = self.sessions.iter().filter_map(Weak::upgrade);
-        let waits = told.map(|watched| {
-            watched.queue();
-            Arc::downgrade(&watched.news.wait)
+    fn notify_sessions(&self, wakeups: Option<&mut Wakeups>) {
+        let subscriptions = self.sessions.iter().filter_map(Weak::upgrade);
+        let waits = subscriptions.map(|subscription| {
+            subscription.queue();
+            Arc::downgrade(&subscription.events.wait)
         });
         match wakeups {
             Some(wakeups) => wakeups.fetches.extend(waits),
@@ -285,24 +285,24 @@ impl Waiters {
         }
     }
 
-    fn list(&mut self, news: News) -> &mut Vec<Weak<FetchWait>> {
-        match news {
-            News::Committed => &mut self.fetches,
-            News::Grown => &mut self.followers,
-            News::Flushed => &mut self.flushes,
+    fn list(&mut self, event: PartitionEvent) -> &mut Vec<Weak<FetchWait>> {
+        match event {
+            PartitionEvent::Committed => &mut self.fetches,
+            PartitionEvent::Appended => &mut self.followers,
+            PartitionEvent::Flushed => &mut self.flushes,
         }
     }
 
     /// Wakes the fetches that wait for this event.
-    pub(super) fn told(&mut self, news: News, wakeups: &mut Wakeups) {
-        let list = self.list(news);
+    pub(super) fn notify(&mut self, event: PartitionEvent, wakeups: &mut Wakeups) {
+        let list = self.list(event);
         if wakeups.fetches.is_empty() {
             wakeups.fetches = std::mem::take(list);
         } else {
             wakeups.fetches.append(list);
         }
-        if news == News::Grown {
-            self.tell_sessions(Some(wakeups));
+        if event == PartitionEvent::Appended {
+            self.notify_sessions(Some(wakeups));
         }
     }
 
@@ -310,10 +310,10 @@ impl Waiters {
     pub(super) fn committed(&mut self, offset: i64) -> Wakeups {
         let mut wakeups =
             Wakeups { fetches: std::mem::take(&mut self.fetches), ..Wakeups::default() };
-        while self.commits.front().is_some_and(|(wanted, _)| *wanted <= offset) {
+        while self.commits.front().is_some_and(|(awaited, _)| *awaited <= offset) {
             wakeups.commits.extend(self.commits.pop_front().map(|(_, part)| part));
         }
-        self.tell_sessions(None);
+        self.notify_sessions(None);
         wakeups
     }
 
@@ -324,8 +324,8 @@ impl Waiters {
             fetches: std::mem::take(&mut self.fetches),
             failed: Some(code),
         };
-        self.told(News::Grown, &mut wakeups);
-        self.told(News::Flushed, &mut wakeups);
+        self.notify(PartitionEvent::Appended, &mut wakeups);
+        self.notify(PartitionEvent::Flushed, &mut wakeups);
         wakeups
     }
 }
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn a_produce_over_two_partitions_waits_for_both() {
+    fn produce_to_two_partitions_waits_for_both() {
         let wait = CommitWait::new();
         let (mut a, mut b) = (Waiters::default(), Waiters::default());
         a.add_commit(5, &wait, 0);
@@ -414,7 +414,7 @@ mod tests {
         b.add_commit(5, &wait, 1);
         wait.record_committed(2);
         a.committed(5).wake();
-        let outcome = wait.ended_within(Duration::from_millis(1)).await;
+        let outcome = wait.wait_timeout(Duration::from_millis(1)).await;
         let failures = [0, 1, 2].map(|part| outcome.failure(part));
         assert_eq!(failures, [None, Some(ErrorCode::REQUEST_TIMED_OUT), None]);
         assert_eq!(outcome.all(), Err(ErrorCode::REQUEST_TIMED_OUT));
@@ -424,10 +424,10 @@ mod tests {
     fn appends_wake_followers_and_commits_wake_consumers() {
         let mut waiters = Waiters::default();
         let (follower, consumer) = (FetchWait::new(), FetchWait::new());
-        waiters.add_fetch(&follower, News::Grown);
-        waiters.add_fetch(&consumer, News::Committed);
+        waiters.add_fetch(&follower, PartitionEvent::Appended);
+        waiters.add_fetch(&consumer, PartitionEvent::Committed);
         let mut wakeups = Wakeups::default();
-        waiters.told(News::Grown, &mut wakeups);
+        waiters.notify(PartitionEvent::Appended, &mut wakeups);
         wakeups.wake();
         assert_eq!(follower.woken().now_or_never(), Some(()));
         assert_eq!(consumer.woken().now_or_never(), None);
@@ -435,44 +435,44 @@ mod tests {
 
     #[test]
     fn session_queues_partition_once_and_wakes_only_on_append() {
-        let news = Arc::new(SessionNews::default());
+        let events = Arc::new(SessionEvents::default());
         let (mut a, mut b) = (Waiters::default(), Waiters::default());
-        let (first, second) = (Watched::new(&news, 0), Watched::new(&news, 1));
+        let (first, second) = (Subscription::new(&events, 0), Subscription::new(&events, 1));
         a.add_session(&first);
         b.add_session(&second);
         b.committed(3).wake();
-        assert_eq!(news.woken().now_or_never(), None);
+        assert_eq!(events.woken().now_or_never(), None);
         for _ in 0..2 {
             let mut wakeups = Wakeups::default();
-            a.told(News::Grown, &mut wakeups);
+            a.notify(PartitionEvent::Appended, &mut wakeups);
             wakeups.wake();
         }
-        assert_eq!(news.woken().now_or_never(), Some(()));
-        assert_eq!(news.take(), [1, 0]);
+        assert_eq!(events.woken().now_or_never(), Some(()));
+        assert_eq!(events.take(), [1, 0]);
         // Dequeued but not yet read, so the read will see this change.
         a.committed(4).wake();
-        assert!(news.take().is_empty());
-        first.looked_at();
+        assert!(events.take().is_empty());
+        first.rearm();
         a.committed(5).wake();
-        assert_eq!(news.take(), [0]);
+        assert_eq!(events.take(), [0]);
         drop(first);
         a.committed(6).wake();
-        assert!(news.take().is_empty());
+        assert!(events.take().is_empty());
     }
 
     #[test]
     fn fetch_is_woken_once_and_pruned_when_dropped() {
         let mut waiters = Waiters::default();
         let wait = FetchWait::new();
-        waiters.add_fetch(&wait, News::Committed);
-        waiters.add_fetch(&wait, News::Committed);
+        waiters.add_fetch(&wait, PartitionEvent::Committed);
+        waiters.add_fetch(&wait, PartitionEvent::Committed);
         assert_eq!(waiters.fetches.len(), 1);
         assert_eq!(wait.woken().now_or_never(), None);
         waiters.committed(1).wake();
         assert_eq!(wait.woken().now_or_never(), Some(()));
         assert_eq!(wait.woken().now_or_never(), None);
         for _ in 0..100 {
-            waiters.add_fetch(&FetchWait::new(), News::Committed);
+            waiters.add_fetch(&FetchWait::new(), PartitionEvent::Committed);
         }
         assert!(waiters.fetches.len() <= 2);
     }

@@ -13,26 +13,26 @@ use super::Peers;
 /// Maximum addresses cached. Restarted pods get new ones.
 const MAX_ADDRESSES: usize = 1_000;
 /// Minimum interval between DNS lookups, and their timeout.
-const LOOK_UP_EVERY: Duration = Duration::from_secs(2);
-const LOOK_UP_TIMEOUT: Duration = Duration::from_secs(5);
+const LOOKUP_INTERVAL: Duration = Duration::from_secs(2);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Default)]
-pub(super) struct NodeAddresses {
-    known: HashSet<IpAddr>,
+pub(super) struct NodeIps {
+    ips: HashSet<IpAddr>,
     looked_up_at: Option<Instant>,
 }
 
-impl NodeAddresses {
-    fn note(&mut self, address: IpAddr) {
-        if self.known.len() >= MAX_ADDRESSES {
-            self.known.clear();
+impl NodeIps {
+    fn insert(&mut self, address: IpAddr) {
+        if self.ips.len() >= MAX_ADDRESSES {
+            self.ips.clear();
         }
-        self.known.insert(address.to_canonical());
+        self.ips.insert(address.to_canonical());
     }
 
     /// Returns whether a lookup is due, in which case the caller must run it.
-    fn are_due(&mut self, now: Instant) -> bool {
-        let is_due = self.looked_up_at.is_none_or(|at| now >= at + LOOK_UP_EVERY);
+    fn start_lookup_if_due(&mut self, now: Instant) -> bool {
+        let is_due = self.looked_up_at.is_none_or(|at| now >= at + LOOKUP_INTERVAL);
         self.looked_up_at = if is_due { Some(now) } else { self.looked_up_at };
         is_due
     }
@@ -40,34 +40,34 @@ impl NodeAddresses {
 
 impl Peers {
     /// Records an address at which a node was reached.
-    pub(super) fn note_reached(&self, address: IpAddr) {
-        self.inner.lock().addresses.note(address);
+    pub(super) fn record_node_ip(&self, address: IpAddr) {
+        self.inner.lock().node_ips.insert(address);
     }
 
     /// Whether another node has this address.
     pub(crate) fn is_node(&self, address: IpAddr) -> bool {
-        self.inner.lock().addresses.known.contains(&address)
+        self.inner.lock().node_ips.ips.contains(&address)
     }
 
     /// Re-resolves other nodes' names. A node that restarted elsewhere connects first, and is then
     /// recognized on its retry.
-    pub(crate) fn look_up_nodes(self: &Arc<Self>, own: i32) {
-        let places = {
+    pub(crate) fn resolve_nodes(self: &Arc<Self>, node_id: i32) {
+        let addresses = {
             let inner = &mut *self.inner.lock();
-            if !inner.addresses.are_due(Instant::now()) {
+            if !inner.node_ips.start_lookup_if_due(Instant::now()) {
                 return;
             }
-            inner.places.of_others(own)
+            inner.addresses.of_others(node_id)
         };
         // Resolve independently, since a removed node's name may use up the timeout.
-        for place in places {
-            tokio::spawn(tokio::time::timeout(LOOK_UP_TIMEOUT, Arc::clone(self).look_up(place)));
+        for address in addresses {
+            tokio::spawn(tokio::time::timeout(LOOKUP_TIMEOUT, Arc::clone(self).resolve(address)));
         }
     }
 
-    async fn look_up(self: Arc<Self>, place: Address) {
-        if let Ok(found) = tokio::net::lookup_host(place).await {
-            found.for_each(|address| self.note_reached(address.ip()));
+    async fn resolve(self: Arc<Self>, address: Address) {
+        if let Ok(found) = tokio::net::lookup_host(address).await {
+            found.for_each(|address| self.record_node_ip(address.ip()));
         }
     }
 }
@@ -78,8 +78,9 @@ mod tests {
 
     #[test]
     fn rate_limits_lookups() {
-        let (mut addresses, now) = (NodeAddresses::default(), Instant::now());
-        let due = [0, 1, 2, 3, 4].map(|s| addresses.are_due(now + Duration::from_secs(s)));
+        let (mut addresses, now) = (NodeIps::default(), Instant::now());
+        let due =
+            [0, 1, 2, 3, 4].map(|s| addresses.start_lookup_if_due(now + Duration::from_secs(s)));
         assert_eq!(due, [true, false, true, false, true]);
     }
 }

@@ -27,7 +27,7 @@ pub(crate) enum Channel {
 
 impl Channel {
     /// Returns whether responses identify their sender, which address discovery requires.
-    pub(super) fn names_answering_node(self) -> bool {
+    pub(super) fn identifies_responder(self) -> bool {
         matches!(self, Self::Votes | Self::Quorum)
     }
 }

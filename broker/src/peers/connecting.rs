@@ -15,62 +15,62 @@ use transport::{ClientSecurity, ConnectError, Secured, Stream};
 use super::{LinkSecurity, PeerError, PeerSettings};
 
 /// Delay before also trying the next address, since a dead host sends no error.
-const HEAD_START: Duration = Duration::from_millis(250);
+const CONNECTION_ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 /// Longest wait for TLS and the login.
 const SECURE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Minimum interval between warnings that peers reject this node.
-const REPORT_EVERY: Duration = Duration::from_secs(10);
+const WARN_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Connects to the first reachable address, calling `failed` for unreachable ones. Returns the
 /// first address's error, or `None` if there are no addresses.
 pub(super) async fn connect_to_any(
-    places: Vec<Address>,
+    addresses: Vec<Address>,
     settings: &PeerSettings,
     failed: impl Fn(&Address),
 ) -> Option<Result<(Address, Secured), PeerError>> {
-    let mut places = places.into_iter();
-    let first = places.next()?;
-    let mut refused = None;
+    let mut addresses = addresses.into_iter();
+    let first = addresses.next()?;
+    let mut first_error = None;
     let mut attempts = JoinSet::new();
     attempts.spawn(attempt(first.clone(), settings.clone()));
     loop {
-        match tokio::time::timeout(HEAD_START, attempts.join_next()).await {
-            Ok(Some(Ok((place, Ok(stream))))) => return Some(Ok((place, stream))),
-            Ok(Some(Ok((place, Err(error))))) => {
-                failed(&place);
-                if place == first {
-                    refused = Some(error);
+        match tokio::time::timeout(CONNECTION_ATTEMPT_DELAY, attempts.join_next()).await {
+            Ok(Some(Ok((address, Ok(stream))))) => return Some(Ok((address, stream))),
+            Ok(Some(Ok((address, Err(error))))) => {
+                failed(&address);
+                if address == first {
+                    first_error = Some(error);
                 }
             }
             // Nothing yet.
             _ => {}
         }
-        match places.next() {
+        match addresses.next() {
             Some(next) => drop(attempts.spawn(attempt(next, settings.clone()))),
             None if attempts.is_empty() => break,
             None => {}
         }
     }
-    let source = refused.unwrap_or_else(|| io::ErrorKind::TimedOut.into());
+    let source = first_error.unwrap_or_else(|| io::ErrorKind::TimedOut.into());
     Some(Err(PeerError::Connect { address: format!("{}:{}", first.0, first.1), source }))
 }
 
-async fn attempt(place: Address, settings: PeerSettings) -> (Address, io::Result<Secured>) {
-    let secured = connect_securely(&place, &settings.security, settings.connect_timeout).await;
-    (place, secured)
+async fn attempt(address: Address, settings: PeerSettings) -> (Address, io::Result<Secured>) {
+    let secured = connect_securely(&address, &settings.security, settings.connect_timeout).await;
+    (address, secured)
 }
 
 async fn connect_securely(
-    place: &Address,
+    address: &Address,
     link: &LinkSecurity,
     connect_timeout: Duration,
 ) -> io::Result<Secured> {
-    let security = link.client.as_ref().map_err(|why| io::Error::other(why.clone()))?;
-    let socket = connect(place, connect_timeout).await?;
+    let security = link.client.as_ref().map_err(|reason| io::Error::other(reason.clone()))?;
+    let socket = connect(address, connect_timeout).await?;
     let securing = async {
-        let mut secured = security.secure(socket, &place.0).await?;
-        if link.falls_back {
-            ask_for_versions(&mut secured.stream).await?;
+        let mut secured = security.secure(socket, &address.0).await?;
+        if link.allows_plaintext {
+            probe_api_versions(&mut secured.stream).await?;
         }
         Ok::<_, ConnectError>(secured)
     };
@@ -79,16 +79,16 @@ async fn connect_securely(
         Ok(Err(error)) => error,
         Err(_) => ConnectError::Io(io::ErrorKind::TimedOut.into()),
     };
-    report_refusal(place, &error);
-    if !link.falls_back {
+    warn_about_auth_failure(address, &error);
+    if !link.allows_plaintext {
         return Err(io::Error::other(error));
     }
-    let socket = connect(place, connect_timeout).await?;
-    ClientSecurity::default().secure(socket, &place.0).await.map_err(io::Error::other)
+    let socket = connect(address, connect_timeout).await?;
+    ClientSecurity::default().secure(socket, &address.0).await.map_err(io::Error::other)
 }
 
 /// Sends ApiVersions, since TLS 1.3 reports a rejected client certificate only on the first read.
-async fn ask_for_versions(stream: &mut Stream) -> io::Result<()> {
+async fn probe_api_versions(stream: &mut Stream) -> io::Result<()> {
     let request = frame::encode_request(0, None, 0, &ApiVersionsRequest::default());
     stream.write_all(&request.map_err(io::Error::other)?).await?;
     stream.flush().await?;
@@ -98,10 +98,10 @@ async fn ask_for_versions(stream: &mut Stream) -> io::Result<()> {
 }
 
 /// Logs a rejected certificate or login. Rate-limited, because every link keeps retrying.
-pub(super) fn report_refusal((host, port): &Address, error: &ConnectError) {
+pub(super) fn warn_about_auth_failure((host, port): &Address, error: &ConnectError) {
     static REPORTED: Mutex<Option<Instant>> = Mutex::new(None);
     let mut reported = REPORTED.lock();
-    if error.is_authentication() && reported.is_none_or(|at| at.elapsed() >= REPORT_EVERY) {
+    if error.is_authentication() && reported.is_none_or(|at| at.elapsed() >= WARN_INTERVAL) {
         *reported = Some(Instant::now());
         tracing::warn!("no secure connection to the node at {host}:{port}: {error}");
     }
@@ -133,11 +133,11 @@ mod tests {
         let foreign = with(Authority::new("theirs").client("b").trusting(&ours).inline(), &keys);
         let link = LinkSecurity::new(("SSL", SecurityProtocol::Ssl), &foreign, "");
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let place = ("127.0.0.1".to_owned(), listener.local_addr().unwrap().port());
-        let refusing = async { acceptor.accept(listener.accept().await.unwrap().0).await };
+        let address = ("127.0.0.1".to_owned(), listener.local_addr().unwrap().port());
+        let rejecting = async { acceptor.accept(listener.accept().await.unwrap().0).await };
         let both =
-            async { tokio::join!(refusing, connect_securely(&place, &link, SECURE_TIMEOUT)) };
-        let (refused, secured) = tokio::time::timeout(6 * SECURE_TIMEOUT, both).await.unwrap();
-        assert!(refused.is_err() && secured.unwrap().stream.as_plain().is_some());
+            async { tokio::join!(rejecting, connect_securely(&address, &link, SECURE_TIMEOUT)) };
+        let (accepted, secured) = tokio::time::timeout(6 * SECURE_TIMEOUT, both).await.unwrap();
+        assert!(accepted.is_err() && secured.unwrap().stream.as_plain().is_some());
     }
 }

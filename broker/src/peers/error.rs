@@ -31,7 +31,7 @@ pub(crate) enum PeerError {
 
 impl PeerError {
     /// Returns whether nothing is listening at the peer's address.
-    pub(crate) fn is_rejected(&self) -> bool {
+    pub(crate) fn is_connection_refused(&self) -> bool {
         matches!(self, Self::Connect { source, .. } if source.kind() == io::ErrorKind::ConnectionRefused)
     }
 }

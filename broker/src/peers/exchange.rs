@@ -17,7 +17,7 @@ use crate::connection::Frames;
 pub(super) struct Outgoing {
     pub(super) correlation_id: i32,
     pub(super) frame: Bytes,
-    pub(super) answer: oneshot::Sender<Bytes>,
+    pub(super) reply_to: oneshot::Sender<Bytes>,
 }
 
 /// Writes requests and dispatches responses until the connection closes or is unused. Returns read
@@ -35,18 +35,18 @@ pub(super) async fn serve(
         while let Some(frame) = frames.next().map_err(io::Error::other)? {
             let id = frame::response_correlation_id(&frame).ok();
             // An unexpected correlation id means that framing is lost.
-            let Some(answer) = id.and_then(|id| pending.remove(&id)) else { return Ok(()) };
+            let Some(reply_to) = id.and_then(|id| pending.remove(&id)) else { return Ok(()) };
             // The caller may have cancelled.
-            answer.send(frame).ok();
+            reply_to.send(frame).ok();
         }
-        let capacity = frames.wanted_capacity();
+        let capacity = frames.next_capacity();
         tokio::select! {
             request = requests.recv(), if output.len() < max_frame_bytes => {
                 // `None` means that the link dropped the connection and no call is pending.
                 let Some(request) = request else { return Ok(()) };
                 output.extend_from_slice(&request.frame);
                 is_flushed = false;
-                pending.insert(request.correlation_id, request.answer);
+                pending.insert(request.correlation_id, request.reply_to);
             }
             written = write(&mut writer, &mut output), if !is_flushed => {
                 if written.is_err() {

@@ -10,14 +10,14 @@ use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
-use super::connecting::{connect_to_any, report_refusal};
+use super::connecting::{connect_to_any, warn_about_auth_failure};
 use super::exchange::{Outgoing, serve};
-use super::{Address, Channel, MAX_BACKOFF, PeerError, Peers, Place};
+use super::{Address, Channel, MAX_BACKOFF, PeerAddress, PeerError, Peers};
 
 /// First pause after a failed attempt to connect; it doubles with each.
 const MIN_BACKOFF: Duration = Duration::from_millis(20);
 /// Capacity of the request queue. Callers wait when it is full.
-const QUEUE: usize = 64;
+const QUEUE_CAPACITY: usize = 64;
 
 /// The connection to a peer.
 #[derive(Debug)]
@@ -27,10 +27,10 @@ pub(super) struct Link {
     /// Held while connecting, so that concurrent callers share one connection.
     state: Mutex<State>,
     /// Cancelled when the peer moves or leaves, which fails in-flight calls.
-    gone: CancellationToken,
+    closed: CancellationToken,
     /// Connection attempts since the last success.
     attempts: AtomicU32,
-    newest: parking_lot::Mutex<Option<Connection>>,
+    current: parking_lot::Mutex<Option<Connection>>,
 }
 
 #[derive(Debug, Default)]
@@ -42,7 +42,7 @@ struct State {
 /// A connection's address, request queue and cancellation token.
 #[derive(Debug, Clone)]
 struct Connection {
-    place: Place,
+    address: PeerAddress,
     requests: mpsc::Sender<Outgoing>,
     end: CancellationToken,
     /// When to stop using the connection because its SASL session is about to expire.
@@ -55,20 +55,20 @@ impl Link {
             node,
             channel,
             state: Mutex::default(),
-            gone: CancellationToken::new(),
+            closed: CancellationToken::new(),
             attempts: AtomicU32::new(0),
-            newest: parking_lot::Mutex::default(),
+            current: parking_lot::Mutex::default(),
         }
     }
 
     /// Ends the connection and all calls on it.
     pub(super) fn close(&self) {
-        self.gone.cancel();
+        self.closed.cancel();
     }
 
     /// Returns the address of the latest connection.
-    pub(super) fn place(&self) -> Option<Place> {
-        self.newest.lock().as_ref().map(|connection| Arc::clone(&connection.place))
+    pub(super) fn address(&self) -> Option<PeerAddress> {
+        self.current.lock().as_ref().map(|connection| Arc::clone(&connection.address))
     }
 
     /// Resets the backoff and address rotation after a response.
@@ -77,9 +77,11 @@ impl Link {
     }
 
     /// Closes the connection after the wrong node responded. The next one tries another address.
-    pub(super) fn leave(&self, place: &Address) {
-        let newest = self.newest.lock();
-        if let Some(connection) = newest.as_ref().filter(|of| *of.place == *place) {
+    pub(super) fn leave(&self, address: &Address) {
+        let current = self.current.lock();
+        if let Some(connection) =
+            current.as_ref().filter(|connection| *connection.address == *address)
+        {
             connection.end.cancel();
         }
     }
@@ -90,18 +92,20 @@ impl Link {
         version: i16,
         request: &R,
         deadline: Instant,
-    ) -> Result<(R::Response, Place), PeerError> {
-        let (answer, answered) = oneshot::channel();
+    ) -> Result<(R::Response, PeerAddress), PeerError> {
+        let (reply_to, response) = oneshot::channel();
         let connected = timeout_at(deadline, self.connected(peers));
         let (connection, correlation_id) = connected.await.map_err(|_| PeerError::TimedOut)??;
         let client_id = Some(&*peers.settings.client_id);
         let frame = frame::encode_request(correlation_id, client_id, version, request)?;
-        let outgoing = Outgoing { correlation_id, frame, answer };
+        let outgoing = Outgoing { correlation_id, frame, reply_to };
         let sent = timeout_at(deadline, connection.requests.send(outgoing));
         let sent = sent.await.map_err(|_| PeerError::TimedOut)?;
         sent.map_err(|_| PeerError::Closed)?;
-        match timeout_at(deadline, answered).await {
-            Ok(Ok(frame)) => Ok((frame::decode_response::<R>(frame, version)?.1, connection.place)),
+        match timeout_at(deadline, response).await {
+            Ok(Ok(frame)) => {
+                Ok((frame::decode_response::<R>(frame, version)?.1, connection.address))
+            }
             Ok(Err(_)) => Err(PeerError::Closed),
             Err(_) => {
                 connection.end.cancel();
@@ -119,7 +123,7 @@ impl Link {
             let is_due = c.renew_at.is_some_and(|at| at <= Instant::now());
             !c.requests.is_closed() && !c.end.is_cancelled() && !is_due
         };
-        if let Some(connection) = self.newest.lock().clone().filter(usable) {
+        if let Some(connection) = self.current.lock().clone().filter(usable) {
             return Ok((connection, correlation_id));
         }
         if let Some(at) = state.retry_at {
@@ -129,35 +133,39 @@ impl Link {
         let attempt = self.attempts.fetch_add(1, Ordering::Relaxed);
         let backoff = Backoff::new(MIN_BACKOFF, MAX_BACKOFF).delay(attempt);
         state.retry_at = Some(Instant::now() + backoff);
-        let places = peers.places(self.node, self.channel, attempt);
-        let connected = connect_to_any(places, &peers.settings, |place| {
-            peers.failed(self.node, place);
+        let addresses = peers.addresses(self.node, self.channel, attempt);
+        let connected = connect_to_any(addresses, &peers.settings, |address| {
+            peers.failed(self.node, address);
         });
-        let (place, secured) = connected.await.ok_or(PeerError::Unknown(self.node))??;
+        let (address, secured) = connected.await.ok_or(PeerError::Unknown(self.node))??;
         // Leave a margin for queued requests.
         let renew_at =
             secured.session_lifetime.and_then(|time| Instant::now().checked_add(time / 4 * 3));
         let stream = secured.stream;
-        if let Ok(address) = stream.tcp().peer_addr() {
-            peers.note_reached(address.ip());
+        if let Ok(peer_addr) = stream.tcp().peer_addr() {
+            peers.record_node_ip(peer_addr.ip());
         }
-        let place = Arc::new(place);
-        if !self.channel.names_answering_node() {
+        let address = Arc::new(address);
+        if !self.channel.identifies_responder() {
             self.reset_attempts();
         }
-        let (sender, requests) = mpsc::channel(QUEUE);
-        let end = self.gone.child_token();
-        let connection =
-            Connection { place: Arc::clone(&place), requests: sender, end: end.clone(), renew_at };
+        let (sender, requests) = mpsc::channel(QUEUE_CAPACITY);
+        let end = self.closed.child_token();
+        let connection = Connection {
+            address: Arc::clone(&address),
+            requests: sender,
+            end: end.clone(),
+            renew_at,
+        };
         let max_frame_bytes = peers.settings.max_frame_bytes;
         tokio::spawn(async move {
             let serving = serve(stream, requests, max_frame_bytes);
             if let Some(Err(error)) = end.run_until_cancelled(serving).await {
                 // TLS 1.3 reports a rejected client certificate on the first read.
-                report_refusal(&place, &error.into());
+                warn_about_auth_failure(&address, &error.into());
             }
         });
-        *self.newest.lock() = Some(connection.clone());
+        *self.current.lock() = Some(connection.clone());
         Ok((connection, correlation_id))
     }
 }

@@ -8,12 +8,12 @@ pub(crate) struct LinkSecurity {
     /// An error prevents connections, but a single node can still start.
     pub(crate) client: Result<ClientSecurity, String>,
     /// `ssl.allow.plaintext`: falls back to plaintext for nodes that do not use TLS yet.
-    pub(super) falls_back: bool,
+    pub(super) allows_plaintext: bool,
 }
 
 impl Default for LinkSecurity {
     fn default() -> Self {
-        Self { client: Ok(ClientSecurity::default()), falls_back: false }
+        Self { client: Ok(ClientSecurity::default()), allows_plaintext: false }
     }
 }
 
@@ -28,14 +28,14 @@ impl LinkSecurity {
         let client = ClientSecurity::from_properties(&as_client(protocol, listener, mechanism_key));
         let hint =
             if protocol.has_sasl() { format!(" (see {mechanism_key})") } else { String::new() };
-        let refusal = |error: SettingsError| {
+        let describe_error = |error: SettingsError| {
             format!("connections to the listener {name} of other nodes{hint}: {error}")
         };
         let allows = listener.get("ssl.allow.plaintext");
         let allows = allows.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
         Self {
-            client: client.map_err(refusal),
-            falls_back: allows && protocol == SecurityProtocol::Ssl,
+            client: client.map_err(describe_error),
+            allows_plaintext: allows && protocol == SecurityProtocol::Ssl,
         }
     }
 }
@@ -60,16 +60,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_logs_in_with_the_entry_of_its_mechanism() {
+    fn authenticates_with_jaas_entry_of_mechanism() {
         let entry = r#"org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b";"#;
         let mut listener =
             Properties::from([("plain.sasl.jaas.config".to_owned(), entry.to_owned())]);
         let key = "sasl.mechanism.inter.broker.protocol";
-        let of = |listener: &Properties| {
+        let client_security = |listener: &Properties| {
             LinkSecurity::new(("INSIDE", SecurityProtocol::SaslPlaintext), listener, key).client
         };
-        assert!(of(&listener).unwrap_err().contains(key));
+        assert!(client_security(&listener).unwrap_err().contains(key));
         listener.insert(key.to_owned(), "PLAIN".to_owned());
-        assert_eq!(of(&listener).unwrap().protocol(), SecurityProtocol::SaslPlaintext);
+        assert_eq!(client_security(&listener).unwrap().protocol(), SecurityProtocol::SaslPlaintext);
     }
 }

@@ -9,13 +9,13 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
 use super::*;
 
-const SOON: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 fn peers() -> Arc<Peers> {
     Arc::new(Peers::new(PeerSettings {
         client_id: Str::from("broker-1"),
         max_frame_bytes: 1024,
-        connect_timeout: SOON,
+        connect_timeout: TIMEOUT,
         security: LinkSecurity::default(),
     }))
 }
@@ -27,7 +27,7 @@ async fn read_request(stream: &mut TcpStream) -> i32 {
     frame::decode_request_header(&mut Decoder::new(frame.into())).unwrap().correlation_id
 }
 
-async fn answer(stream: &mut TcpStream, correlation_id: i32, error_code: i16) {
+async fn respond(stream: &mut TcpStream, correlation_id: i32, error_code: i16) {
     let response = HeartbeatResponse { error_code, ..Default::default() };
     let segments = frame::encode_response(ApiKey::Heartbeat, 4, correlation_id, &response).unwrap();
     let mut out = BytesMut::new();
@@ -51,16 +51,16 @@ async fn call(peers: Arc<Peers>, timeout: Duration) -> Result<i16, PeerError> {
 async fn matches_out_of_order_responses() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let peers = peers();
-    assert!(matches!(call(peers.clone(), SOON).await, Err(PeerError::Unknown(2))));
+    assert!(matches!(call(peers.clone(), TIMEOUT).await, Err(PeerError::Unknown(2))));
     let port = listener.local_addr().unwrap().port();
     peers.set_addresses([(2, "127.0.0.1".to_owned(), port)]);
-    let first = tokio::spawn(call(peers.clone(), SOON));
+    let first = tokio::spawn(call(peers.clone(), TIMEOUT));
     let (mut stream, _) = listener.accept().await.unwrap();
     let one = read_request(&mut stream).await;
-    let second = tokio::spawn(call(peers.clone(), SOON));
+    let second = tokio::spawn(call(peers.clone(), TIMEOUT));
     let two = read_request(&mut stream).await;
-    answer(&mut stream, two, 22).await;
-    answer(&mut stream, one, 11).await;
+    respond(&mut stream, two, 22).await;
+    respond(&mut stream, one, 11).await;
     assert_eq!(first.await.unwrap().unwrap(), 11);
     assert_eq!(second.await.unwrap().unwrap(), 22);
 }
@@ -71,14 +71,14 @@ async fn reconnects_after_close() {
     let peers = peers();
     let port = listener.local_addr().unwrap().port();
     peers.set_addresses([(2, "127.0.0.1".to_owned(), port)]);
-    let first = tokio::spawn(call(peers.clone(), SOON));
+    let first = tokio::spawn(call(peers.clone(), TIMEOUT));
     let (stream, _) = listener.accept().await.unwrap();
     drop(stream);
     assert!(matches!(first.await.unwrap(), Err(PeerError::Closed)));
-    let second = tokio::spawn(call(peers.clone(), SOON));
+    let second = tokio::spawn(call(peers.clone(), TIMEOUT));
     let (mut stream, _) = listener.accept().await.unwrap();
     let id = read_request(&mut stream).await;
-    answer(&mut stream, id, 7).await;
+    respond(&mut stream, id, 7).await;
     assert_eq!(second.await.unwrap().unwrap(), 7);
 }
 
@@ -94,7 +94,7 @@ async fn timeout_and_malformed_frame_close_connection() {
     read_request(&mut stream).await;
     assert_eq!(stream.read(&mut [0]).await.unwrap(), 0, "the caller has hung up");
 
-    let huge = tokio::spawn(call(peers.clone(), SOON));
+    let huge = tokio::spawn(call(peers.clone(), TIMEOUT));
     let (mut stream, _) = listener.accept().await.unwrap();
     stream.write_i32(4096).await.unwrap();
     assert!(matches!(huge.await.unwrap(), Err(PeerError::Closed)));
@@ -110,35 +110,35 @@ async fn finds_moved_peer() {
     let peers = peers();
     peers.set_addresses([(2, "127.0.0.1".to_owned(), old_port)]);
     peers.suggest(2, "127.0.0.1", new_port);
-    let ask = || {
+    let send = || {
         let peers = Arc::clone(&peers);
         tokio::spawn(async move {
             let request = HeartbeatRequest::default();
-            let answer = peers.call_at(2, Channel::Votes, 4, &request, SOON).await;
-            answer.map(|(_, place)| place)
+            let response = peers.call_with_address(2, Channel::Votes, 4, &request, TIMEOUT).await;
+            response.map(|(_, address)| address)
         })
     };
-    let asked = ask();
+    let pending = send();
     let (mut stream, _) = old.accept().await.unwrap();
     let id = read_request(&mut stream).await;
-    answer(&mut stream, id, 0).await;
-    let place = asked.await.unwrap().unwrap();
-    peers.not_found_at(2, Channel::Votes, &place);
+    respond(&mut stream, id, 0).await;
+    let address = pending.await.unwrap().unwrap();
+    peers.reject_address(2, Channel::Votes, &address);
     assert_eq!(stream.read(&mut [0]).await.unwrap(), 0, "the caller has hung up");
     drop(old);
 
-    let asked = ask();
+    let pending = send();
     let (mut stream, _) = new.accept().await.unwrap();
     let id = read_request(&mut stream).await;
-    answer(&mut stream, id, 0).await;
-    let place = asked.await.unwrap().unwrap();
-    assert_eq!((place.1, peers.address(2).unwrap().1), (new_port, old_port));
-    peers.found_at(2, Channel::Votes, &place);
-    let asked = tokio::spawn(call(Arc::clone(&peers), SOON));
+    respond(&mut stream, id, 0).await;
+    let address = pending.await.unwrap().unwrap();
+    assert_eq!((address.1, peers.address(2).unwrap().1), (new_port, old_port));
+    peers.confirm_address(2, Channel::Votes, &address);
+    let pending = tokio::spawn(call(Arc::clone(&peers), TIMEOUT));
     let (mut stream, _) = new.accept().await.unwrap();
     let id = read_request(&mut stream).await;
-    answer(&mut stream, id, 7).await;
-    assert_eq!(asked.await.unwrap().unwrap(), 7, "other requests go there as well");
+    respond(&mut stream, id, 7).await;
+    assert_eq!(pending.await.unwrap().unwrap(), 7, "other requests go there as well");
 }
 
 /// There is only one vote request per election timeout. One stale address hangs and another is
@@ -155,47 +155,47 @@ async fn vote_request_tries_all_addresses() {
     while let Ok(connected) = connect().await {
         queue.push(connected.unwrap());
     }
-    let refusing = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+    let rejecting = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
     let new = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let peers = peers();
     peers.set_addresses([(2, "127.0.0.1".to_owned(), silent.0.port())]);
-    peers.set_configured([(2, "127.0.0.1".to_owned(), refusing.port())]);
+    peers.set_configured([(2, "127.0.0.1".to_owned(), rejecting.port())]);
     peers.suggest(2, "127.0.0.1", new.local_addr().unwrap().port());
-    let asked = tokio::spawn(async move {
-        peers.call_at(2, Channel::Votes, 4, &HeartbeatRequest::default(), SOON).await
+    let pending = tokio::spawn(async move {
+        peers.call_with_address(2, Channel::Votes, 4, &HeartbeatRequest::default(), TIMEOUT).await
     });
     let (mut stream, _) =
-        tokio::time::timeout(SOON, new.accept()).await.expect("no connection arrived").unwrap();
+        tokio::time::timeout(TIMEOUT, new.accept()).await.expect("no connection arrived").unwrap();
     let id = read_request(&mut stream).await;
-    answer(&mut stream, id, 0).await;
-    assert_eq!(asked.await.unwrap().unwrap().1.1, new.local_addr().unwrap().port());
+    respond(&mut stream, id, 0).await;
+    assert_eq!(pending.await.unwrap().unwrap().1.1, new.local_addr().unwrap().port());
 }
 
 /// All voters have moved, so a vote's recipient must learn the sender's address.
 #[tokio::test]
 async fn tries_announced_address() {
     let new = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let refusing = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+    let rejecting = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
     let peers = peers();
-    peers.set_addresses([(2, "127.0.0.1".to_owned(), refusing.port())]);
+    peers.set_addresses([(2, "127.0.0.1".to_owned(), rejecting.port())]);
     let request = HeartbeatRequest::default();
     for _ in 0..2 {
-        let refused = peers.call(2, Channel::Quorum, 4, &request, SOON).await.unwrap_err();
-        assert!(refused.is_rejected(), "{refused}");
+        let error = peers.call(2, Channel::Quorum, 4, &request, TIMEOUT).await.unwrap_err();
+        assert!(error.is_connection_refused(), "{error}");
     }
     peers.announced(2, "127.0.0.1", new.local_addr().unwrap().port());
-    let asked = Arc::clone(&peers);
-    let asked = tokio::spawn(async move {
-        asked.call(2, Channel::Quorum, 4, &HeartbeatRequest::default(), SOON).await
+    let pending = Arc::clone(&peers);
+    let pending = tokio::spawn(async move {
+        pending.call(2, Channel::Quorum, 4, &HeartbeatRequest::default(), TIMEOUT).await
     });
     let (mut stream, _) =
-        tokio::time::timeout(SOON, new.accept()).await.expect("no connection arrived").unwrap();
+        tokio::time::timeout(TIMEOUT, new.accept()).await.expect("no connection arrived").unwrap();
     let id = read_request(&mut stream).await;
-    answer(&mut stream, id, 0).await;
-    asked.await.unwrap().unwrap();
+    respond(&mut stream, id, 0).await;
+    pending.await.unwrap().unwrap();
     assert_eq!(
         peers.address(2).unwrap().1,
-        refusing.port(),
+        rejecting.port(),
         "it has not answered as the quorum does"
     );
 }
@@ -212,7 +212,7 @@ async fn dead_peer_rejects_two_consecutive_connections() {
     drop(listener);
     let request = HeartbeatRequest::default();
     for _ in 0..2 {
-        let refused = peers.call(2, Channel::Quorum, 4, &request, SOON).await.unwrap_err();
-        assert!(refused.is_rejected(), "{refused}");
+        let error = peers.call(2, Channel::Quorum, 4, &request, TIMEOUT).await.unwrap_err();
+        assert!(error.is_connection_refused(), "{error}");
     }
 }

@@ -27,7 +27,7 @@ use crate::clock::Clock;
 use crate::config::Configs;
 use crate::image_cell::ImageCell;
 use crate::metrics::Metrics;
-use crate::session::{Proof, RequestContext};
+use crate::session::{AuthMethod, RequestContext};
 
 pub(crate) use request::metered;
 
@@ -59,7 +59,7 @@ impl Usage {
     ) -> Self {
         let number = |key: &str| u32::try_from(configs.static_long(key)).unwrap_or(1);
         let windows = Windows::new(number("quota.window.num"), number("quota.window.size.seconds"));
-        let of_mutations = Windows::new(
+        let mutation_windows = Windows::new(
             number("controller.quota.window.num"),
             number("controller.quota.window.size.seconds"),
         );
@@ -74,7 +74,7 @@ impl Usage {
             fetched: rates(),
             handled: rates(),
             connected: rates(),
-            mutated: Mutex::new(Meters::new(of_mutations)),
+            mutated: Mutex::new(Meters::new(mutation_windows)),
         }
     }
 
@@ -84,7 +84,7 @@ impl Usage {
     }
 
     /// Charges thread time and returns the delay, capped at one window as in Kafka.
-    pub(crate) fn work(&self, quota: Quota<'_>, time: Duration, now_ms: u64) -> u64 {
+    pub(crate) fn charge_time(&self, quota: Quota<'_>, time: Duration, now_ms: u64) -> u64 {
         let percent_seconds = time.as_secs_f64() * 100.0;
         self.record(&self.handled, quota, percent_seconds, now_ms).min(self.windows.size_ms())
     }
@@ -141,7 +141,7 @@ pub(crate) fn node_client_id(node_id: i32) -> Str {
 
 /// The quota of a kind that applies to a request. Nodes have none; they neither produce nor
 /// consume.
-pub(crate) fn quota_of<'a>(
+pub(crate) fn quota_for<'a>(
     usage: &Usage,
     quotas: &Quotas,
     ctx: &'a RequestContext,
@@ -157,12 +157,12 @@ pub(crate) fn quota_of<'a>(
             ResourceType::Cluster,
             CLUSTER,
         );
-    (!is_node && identity.proof != Proof::ThisNode).then_some(quota)
+    (!is_node && identity.auth_method != AuthMethod::Internal).then_some(quota)
 }
 
 /// Counts a new connection. If it exceeds the IP quota, returns a delay before closing it, to
 /// prevent an immediate reconnect.
-pub(crate) fn connection_refusal(
+pub(crate) fn check_connection_quota(
     usage: &Usage,
     ip: IpAddr,
     is_node: impl FnOnce() -> bool,

@@ -8,28 +8,30 @@ use bytes::Bytes;
 use protocol::{ApiKey, Decoder, Segment, frame};
 use security::quota::Kind;
 
-use super::{Usage, quota_of, throttle_time, throttle_time_ms};
+use super::{Usage, quota_for, throttle_time, throttle_time_ms};
 use crate::connection::Reply;
 use crate::session::{RequestContext, Session};
 
-/// Runs `answer` on a frame and charges its cost.
+/// Runs `handle` on a frame and charges its cost.
 pub(crate) fn metered(
     usage: &Arc<Usage>,
     session: &mut Session,
     frame: Bytes,
-    answer: impl FnOnce(&mut Session, Bytes) -> Reply,
+    handle: impl FnOnce(&mut Session, Bytes) -> Reply,
 ) -> Reply {
     if !usage.image.has_client_quotas() {
-        return answer(session, frame);
+        return handle(session, frame);
     }
     // Charge the first request after authentication to the user, too.
-    session.take_up_login();
-    let Some(request) = Metered::of(usage, session, &frame) else { return answer(session, frame) };
-    let begun = Instant::now();
-    let reply = answer(session, frame);
-    let mut worked = begun.elapsed();
+    session.adopt_authenticated_identity();
+    let Some(request) = Metered::from_frame(usage, session, &frame) else {
+        return handle(session, frame);
+    };
+    let started = Instant::now();
+    let reply = handle(session, frame);
+    let mut busy_time = started.elapsed();
     match reply {
-        Reply::Now(response) => Reply::Now(request.finish(worked, response)),
+        Reply::Now(response) => Reply::Now(request.finish(busy_time, response)),
         // As in Kafka, only its bytes delay a produce request with acks=0.
         Reply::Nothing => {
             request.pause(request.bytes_delay_ms);
@@ -37,26 +39,28 @@ pub(crate) fn metered(
         }
         // Pause now, or further produce requests would be handled while this one awaits its commit.
         Reply::Later(response) => {
-            let delay_ms = request.count(worked);
+            let delay_ms = request.count(busy_time);
             request.pause(delay_ms);
             if delay_ms == 0 {
                 return Reply::Later(response);
             }
-            Reply::Later(Box::pin(async move { Ok(request.stamp(response.await?, delay_ms)) }))
+            Reply::Later(Box::pin(async move {
+                Ok(request.with_throttle_time(response.await?, delay_ms))
+            }))
         }
         // Time spent waiting is not charged.
         Reply::Exclusive(mut response) => Reply::Exclusive(Box::pin(async move {
             let timed = poll_fn(|cx| {
-                let begun = Instant::now();
+                let started = Instant::now();
                 let poll = response.as_mut().poll(cx);
-                worked += begun.elapsed();
+                busy_time += started.elapsed();
                 poll
             });
             let response = timed.await?;
-            Ok(request.finish(worked, response))
+            Ok(request.finish(busy_time, response))
         })),
         Reply::Close(reason) => {
-            request.count(worked);
+            request.count(busy_time);
             Reply::Close(reason)
         }
     }
@@ -64,7 +68,7 @@ pub(crate) fn metered(
 
 /// Charges a produce request's bytes and returns the delay.
 fn count_produced(usage: &Usage, ctx: &RequestContext, bytes: usize) -> u64 {
-    let quota = quota_of(usage, usage.image.load().quotas().all(), ctx, Kind::Produce);
+    let quota = quota_for(usage, usage.image.load().quotas().all(), ctx, Kind::Produce);
     quota.map_or(0, |quota| usage.produce(quota, bytes, usage.clock.monotonic_ms()))
 }
 
@@ -78,9 +82,9 @@ struct Metered {
 
 impl Metered {
     /// Returns `None` before authentication or if the frame is not a request.
-    fn of(usage: &Arc<Usage>, session: &Session, frame: &Bytes) -> Option<Self> {
+    fn from_frame(usage: &Arc<Usage>, session: &Session, frame: &Bytes) -> Option<Self> {
         let header = frame::decode_request_header(&mut Decoder::new(frame.clone())).ok()?;
-        let key = ApiKey::try_from(header.api_key).ok().filter(|_| session.is_logged_in())?;
+        let key = ApiKey::try_from(header.api_key).ok().filter(|_| session.is_authenticated())?;
         let ctx = RequestContext {
             identity: Arc::clone(session.identity()),
             // A copy: a slice would keep the whole frame in memory while the response is waited
@@ -95,18 +99,23 @@ impl Metered {
     }
 
     /// Charges the request and pauses the connection for its delay or the handler's throttle time.
-    fn finish(&self, worked: Duration, response: Vec<Segment>) -> Vec<Segment> {
-        let answered_ms = throttle_time::read(self.key, self.ctx.api_version, &response);
-        let delay_ms = self.count(worked);
-        self.pause(delay_ms.max(answered_ms));
-        if delay_ms > answered_ms { self.stamp(response, delay_ms) } else { response }
+    fn finish(&self, busy_time: Duration, response: Vec<Segment>) -> Vec<Segment> {
+        let handler_delay_ms = throttle_time::read(self.key, self.ctx.api_version, &response);
+        let delay_ms = self.count(busy_time);
+        self.pause(delay_ms.max(handler_delay_ms));
+        if delay_ms > handler_delay_ms {
+            self.with_throttle_time(response, delay_ms)
+        } else {
+            response
+        }
     }
 
     /// Charges the time and returns the longer of the time and byte delays.
-    fn count(&self, worked: Duration) -> u64 {
+    fn count(&self, busy_time: Duration) -> u64 {
         let usage = &*self.usage;
-        let quota = quota_of(usage, usage.image.load().quotas().all(), &self.ctx, Kind::Request);
-        let delay_ms = quota.map(|quota| usage.work(quota, worked, usage.clock.monotonic_ms()));
+        let quota = quota_for(usage, usage.image.load().quotas().all(), &self.ctx, Kind::Request);
+        let delay_ms =
+            quota.map(|quota| usage.charge_time(quota, busy_time, usage.clock.monotonic_ms()));
         delay_ms.unwrap_or(0).max(self.bytes_delay_ms)
     }
 
@@ -118,7 +127,7 @@ impl Metered {
         }
     }
 
-    fn stamp(&self, response: Vec<Segment>, delay_ms: u64) -> Vec<Segment> {
+    fn with_throttle_time(&self, response: Vec<Segment>, delay_ms: u64) -> Vec<Segment> {
         throttle_time::write(self.key, self.ctx.api_version, response, throttle_time_ms(delay_ms))
     }
 }

@@ -11,24 +11,24 @@ use protocol::{ApiKey, Request, Segment, frame};
 const FIELD_BYTES: usize = size_of::<i32>();
 
 /// Where a response has the field.
-enum Place {
+enum FieldPosition {
     /// At its beginning, from this version on.
     First(i16),
     /// After other fields. The function re-encodes the response with the throttle time.
     Later(fn(&[Segment], i16, i32) -> Option<Vec<Segment>>),
-    Nowhere,
+    Absent,
 }
 
 macro_rules! later {
     ($request:ty) => {
-        Place::Later(|response, version, ms| {
+        FieldPosition::Later(|response, version, ms| {
             rewrite::<$request>(response, version, |response| response.throttle_time_ms = ms)
         })
     };
 }
 
 /// A test compares this with the schemas.
-fn place(key: ApiKey) -> Place {
+fn field_position(key: ApiKey) -> FieldPosition {
     use ApiKey as K;
     match key {
         K::Produce => later!(ProduceRequest),
@@ -38,26 +38,30 @@ fn place(key: ApiKey) -> Place {
         K::RenewDelegationToken => later!(RenewDelegationTokenRequest),
         K::ExpireDelegationToken => later!(ExpireDelegationTokenRequest),
         K::DescribeDelegationToken => later!(DescribeDelegationTokenRequest),
-        K::Metadata | K::OffsetCommit | K::OffsetFetch => Place::First(3),
-        K::ListOffsets | K::JoinGroup => Place::First(2),
-        K::FindCoordinator | K::Heartbeat | K::LeaveGroup | K::SyncGroup => Place::First(1),
-        K::DescribeGroups | K::ListGroups => Place::First(1),
-        K::SaslHandshake | K::SaslAuthenticate | K::WriteTxnMarkers | K::Envelope => Place::Nowhere,
-        K::Vote | K::BeginQuorumEpoch | K::EndQuorumEpoch | K::DescribeQuorum => Place::Nowhere,
+        K::Metadata | K::OffsetCommit | K::OffsetFetch => FieldPosition::First(3),
+        K::ListOffsets | K::JoinGroup => FieldPosition::First(2),
+        K::FindCoordinator | K::Heartbeat | K::LeaveGroup | K::SyncGroup => FieldPosition::First(1),
+        K::DescribeGroups | K::ListGroups => FieldPosition::First(1),
+        K::SaslHandshake | K::SaslAuthenticate | K::WriteTxnMarkers | K::Envelope => {
+            FieldPosition::Absent
+        }
+        K::Vote | K::BeginQuorumEpoch | K::EndQuorumEpoch | K::DescribeQuorum => {
+            FieldPosition::Absent
+        }
         K::InitializeShareGroupState
         | K::ReadShareGroupState
         | K::WriteShareGroupState
         | K::DeleteShareGroupState
         | K::ReadShareGroupStateSummary
         | K::QuorumMessage
-        | K::PartitionTraffic => Place::Nowhere,
-        _ => Place::First(0),
+        | K::PartitionTraffic => FieldPosition::Absent,
+        _ => FieldPosition::First(0),
     }
 }
 
 /// The first segment, and where in it the field is, if the response begins with the field.
 fn first(key: ApiKey, version: i16, response: &[Segment]) -> Option<(&Bytes, usize)> {
-    let Place::First(since) = place(key) else { return None };
+    let FieldPosition::First(since) = field_position(key) else { return None };
     let Segment::Bytes(bytes) = response.first()? else { return None };
     let tagged_fields = usize::from(key.response_header_version(version) >= 1);
     let at = frame::LENGTH_BYTES + size_of::<i32>() + tagged_fields;
@@ -77,7 +81,7 @@ pub(super) fn write(
     mut response: Vec<Segment>,
     ms: i32,
 ) -> Vec<Segment> {
-    if let Place::Later(rewrite) = place(key) {
+    if let FieldPosition::Later(rewrite) = field_position(key) {
         return rewrite(&response, version, ms).unwrap_or(response);
     }
     if let Some((bytes, at)) = first(key, version, &response) {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use protocol::messages::alter_partition_request::{BrokerState, PartitionData, TopicData};
-use protocol::messages::alter_partition_response::PartitionData as Answered;
+use protocol::messages::alter_partition_response::PartitionData as ResponsePartition;
 use protocol::messages::{AlterPartitionRequest, AlterPartitionResponse};
 use protocol::{ErrorCode, Uuid};
 use replica::IsrOutcome;
@@ -20,17 +20,17 @@ pub(crate) fn request(
     proposals: &[PartitionProposal],
 ) -> AlterPartitionRequest {
     let mut topics: BTreeMap<Uuid, Vec<PartitionData>> = BTreeMap::new();
-    for of in proposals {
+    for pending in proposals {
         let member = |(id, epoch): &(i32, i64)| BrokerState {
             broker_id: *id,
             // Fill in the leader's broker epoch.
             broker_epoch: if *id == broker_id { broker_epoch } else { *epoch },
         };
-        topics.entry(of.topic_id).or_default().push(PartitionData {
-            partition_index: of.partition,
-            leader_epoch: of.proposal.leader_epoch,
-            new_isr_with_epochs: of.proposal.isr.iter().map(member).collect(),
-            partition_epoch: of.proposal.partition_epoch,
+        topics.entry(pending.topic_id).or_default().push(PartitionData {
+            partition_index: pending.partition,
+            leader_epoch: pending.proposal.leader_epoch,
+            new_isr_with_epochs: pending.proposal.isr.iter().map(member).collect(),
+            partition_epoch: pending.proposal.partition_epoch,
             ..PartitionData::default()
         });
     }
@@ -47,14 +47,14 @@ pub(crate) fn outcomes(
     proposals: &[PartitionProposal],
     response: Option<&AlterPartitionResponse>,
 ) -> Vec<IsrOutcome> {
-    let mut answers: HashMap<(Uuid, i32), &Answered> = HashMap::new();
-    let answered = response.filter(|response| response.error_code == ErrorCode::NONE.0);
-    for topic in answered.iter().flat_map(|response| &response.topics) {
+    let mut results: HashMap<(Uuid, i32), &ResponsePartition> = HashMap::new();
+    let successful = response.filter(|response| response.error_code == ErrorCode::NONE.0);
+    for topic in successful.iter().flat_map(|response| &response.topics) {
         let parts = topic.partitions.iter();
-        answers.extend(parts.map(|data| ((topic.topic_id, data.partition_index), data)));
+        results.extend(parts.map(|data| ((topic.topic_id, data.partition_index), data)));
     }
-    let outcome = |of: &PartitionProposal| {
-        let data = answers.get(&(of.topic_id, of.partition));
+    let outcome = |pending: &PartitionProposal| {
+        let data = results.get(&(pending.topic_id, pending.partition));
         data.map_or(IsrOutcome::Unknown, |data| match ErrorCode(data.error_code) {
             ErrorCode::NONE => IsrOutcome::Decided {
                 leader: data.leader_id,
@@ -75,7 +75,7 @@ pub(crate) fn outcomes(
 
 #[cfg(test)]
 mod tests {
-    use protocol::messages::alter_partition_response::TopicData as AnsweredTopic;
+    use protocol::messages::alter_partition_response::TopicData as ResponseTopic;
     use replica::IsrProposal;
 
     use super::*;
@@ -101,21 +101,21 @@ mod tests {
 
     #[test]
     fn only_definite_errors_are_rejections() {
-        let data = |partition_index, code: ErrorCode| Answered {
+        let data = |partition_index, code: ErrorCode| ResponsePartition {
             partition_index,
             error_code: code.0,
             leader_id: 1,
             leader_epoch: 3,
             partition_epoch: 5,
             isr: vec![1, 2],
-            ..Answered::default()
+            ..ResponsePartition::default()
         };
         let partitions = vec![
             data(0, ErrorCode::NONE),
             data(1, ErrorCode::INELIGIBLE_REPLICA),
             data(2, ErrorCode::INVALID_UPDATE_VERSION),
         ];
-        let topics = vec![AnsweredTopic { topic_id: Uuid::from_random(1), partitions }];
+        let topics = vec![ResponseTopic { topic_id: Uuid::from_random(1), partitions }];
         let response = AlterPartitionResponse { topics, ..AlterPartitionResponse::default() };
         let all: Vec<_> = (0..4).map(proposal).collect();
         let decided =

@@ -11,9 +11,9 @@ use replica::NextFetch;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::answer::{Answer, take_all};
 use super::manager::Replication;
-use super::session::{Named, Session};
+use super::response::{PartitionResponse, apply_all};
+use super::session::{PartitionUpdate, Session};
 use crate::partition::{FetchWait, Partition};
 use crate::peers::{Channel, PeerError};
 use crate::throttle::Allowance;
@@ -23,23 +23,23 @@ const FETCH_VERSION: i16 = 17;
 /// Maximum wait for local flushes before fetching without the unflushed partitions.
 const FLUSH_WAIT: Duration = Duration::from_millis(500);
 /// Failed flushes allowed before backing off.
-const FLUSH_TRIES: usize = 64;
-const FLUSH_PAUSE: Duration = Duration::from_millis(10);
+const MAX_FLUSH_ATTEMPTS: usize = 64;
+const FLUSH_BACKOFF: Duration = Duration::from_millis(10);
 /// Polling interval for a flush that has exceeded [`FLUSH_WAIT`].
 const SLOW_FLUSH_CHECK: Duration = Duration::from_millis(50);
 /// Maximum wait for a full fetch's response after the partition set has changed.
-const BEGIN_WAIT: Duration = Duration::from_millis(500);
+const FULL_FETCH_WAIT: Duration = Duration::from_millis(500);
 /// Polling interval while waiting for registration.
 const REGISTRATION_CHECK: Duration = Duration::from_millis(20);
 /// Longest pause of a partition that keeps failing.
 const MAX_BACKOFF: Duration = Duration::from_secs(30);
 /// Longest pause after a request without an answer.
-const MAX_PAUSE: Duration = Duration::from_millis(200);
+const MAX_REQUEST_BACKOFF: Duration = Duration::from_millis(200);
 /// Maximum bytes appended inline, as for a produce. For most responses a thread switch costs more.
 const MAX_INLINE_BYTES: usize = 1024 * 1024;
 
 /// Delay before fetching the next throttled partition.
-const NEXT_LIMITED_MS: u64 = 50;
+const NEXT_THROTTLED_MS: u64 = 50;
 
 pub(super) type Key = (Uuid, i32);
 
@@ -62,33 +62,33 @@ pub(super) struct Fetcher {
     /// Partitions whose flush has exceeded [`FLUSH_WAIT`]. The others are fetched without them.
     slow: HashSet<Key>,
     /// The rotating start index, so that early partitions cannot starve the rest.
-    turn: usize,
+    start_index: usize,
     wait: Arc<FetchWait>,
     /// Which of two connections to use. An abandoned long poll may occupy the other.
-    lane: u16,
+    connection_index: u16,
 }
 
 /// The contents of the next request.
 #[derive(Default)]
-struct Round {
-    named: Vec<Named>,
+struct FetchPlan {
+    updates: Vec<PartitionUpdate>,
     /// Partitions that are not fetched any more.
     forgotten: Vec<Key>,
     /// Partitions that fetch again when their flush is done, or when their pause is over.
     flushing: Vec<Arc<Partition>>,
-    pausing: Vec<Arc<Partition>>,
+    paused: Vec<Arc<Partition>>,
     /// Out-of-sync partitions, whose positions are sent in every request.
     lagging: Vec<Arc<Partition>>,
     /// Whether the request includes a throttled partition.
-    limited: bool,
+    throttled: bool,
     /// When the earliest backoff ends.
     retry_at: Option<Instant>,
 }
 
-impl Round {
+impl FetchPlan {
     fn pause(&mut self, partition: &Arc<Partition>, until: Instant) {
         self.retry_at = Some(self.retry_at.map_or(until, |at| at.min(until)));
-        self.pausing.push(Arc::clone(partition));
+        self.paused.push(Arc::clone(partition));
     }
 }
 
@@ -109,9 +109,9 @@ impl Fetcher {
             due: None,
             failing: HashMap::new(),
             slow: HashSet::new(),
-            turn: 0,
+            start_index: 0,
             wait: FetchWait::new(),
-            lane: 0,
+            connection_index: 0,
         }
     }
 
@@ -136,15 +136,15 @@ impl Fetcher {
             }
             let partitions = Arc::clone(&self.partitions.borrow_and_update());
             let mut changes = self.partitions.clone();
-            let round = self.next_round(&partitions).await;
-            let retry_at = round.retry_at;
-            self.session.name(&round.named, &round.forgotten);
+            let plan = self.next_plan(&partitions).await;
+            let retry_at = plan.retry_at;
+            self.session.record_updates(&plan.updates, &plan.forgotten);
             if self.session.is_empty() {
                 // Nothing can be fetched now: everything fails, or follows another leader by now.
                 let backoff = Instant::now() + self.replication.settings.backoff;
                 let pause =
                     tokio::time::sleep_until(retry_at.map_or(backoff, |at| at.min(backoff)));
-                self.session.abandon();
+                self.session.reset();
                 self.due = None;
                 tokio::select! {
                     changed = self.partitions.changed() => if changed.is_err() { return },
@@ -153,85 +153,85 @@ impl Fetcher {
                 }
                 continue;
             }
-            let request = self.request(&round);
-            let begins = self.session.begins();
+            let request = self.request(&plan);
+            let is_initial = self.session.is_initial();
             let outdated = async {
                 let changed = changes.changed().await;
-                if begins && changed.is_ok() {
+                if is_initial && changed.is_ok() {
                     // This response will arrive sooner than a new request's would.
-                    tokio::time::sleep(BEGIN_WAIT).await;
+                    tokio::time::sleep(FULL_FETCH_WAIT).await;
                 }
                 changed
             };
             tokio::select! {
-                answer = self.fetch(&request) => match answer {
-                    Ok(response) => self.answered(response).await,
-                    Err(error) => self.unanswered(&error).await,
+                response = self.fetch(&request) => match response {
+                    Ok(response) => self.on_response(response).await,
+                    Err(error) => self.on_request_error(&error).await,
                 },
                 // A new partition must not wait for the long poll or its connection.
                 changed = outdated => {
                     if changed.is_err() {
                         return;
                     }
-                    self.abandon();
-                    self.lane ^= 1;
+                    self.reset();
+                    self.connection_index ^= 1;
                 }
             }
         }
     }
 
     /// Resets the session, because the last request's outcome is unknown.
-    fn abandon(&mut self) {
-        self.session.abandon();
+    fn reset(&mut self) {
+        self.session.reset();
         self.due = None;
     }
 
     /// Builds the next request once the offsets it acknowledges are flushed.
-    async fn next_round(&mut self, partitions: &Arc<[Arc<Partition>]>) -> Round {
-        let mut round = self.round(partitions);
-        while !round.flushing.is_empty() {
-            if tokio::time::timeout(FLUSH_WAIT, self.flushed(&round.flushing)).await.is_err() {
-                self.slow.extend(round.flushing.iter().map(|partition| key_of(partition)));
+    async fn next_plan(&mut self, partitions: &Arc<[Arc<Partition>]>) -> FetchPlan {
+        let mut plan = self.plan(partitions);
+        while !plan.flushing.is_empty() {
+            if tokio::time::timeout(FLUSH_WAIT, self.flushed(&plan.flushing)).await.is_err() {
+                self.slow.extend(plan.flushing.iter().map(|partition| key_of(partition)));
             }
-            round = self.round(partitions);
+            plan = self.plan(partitions);
         }
-        self.turn = self.turn.wrapping_add(1);
+        self.start_index = self.start_index.wrapping_add(1);
         // Recheck these next round, regardless of the response.
-        self.due = Some(round.pausing.iter().chain(&round.lagging).cloned().collect());
-        round
+        self.due = Some(plan.paused.iter().chain(&plan.lagging).cloned().collect());
+        plan
     }
 
     /// Waits until none of `partitions` needs a flush.
     async fn flushed(&self, partitions: &[Arc<Partition>]) {
         // Every flush wakes the fetcher once. Further wakeups are retries on a full disk.
-        let mut wakeups_left = partitions.len() + FLUSH_TRIES;
+        let mut wakeups_left = partitions.len() + MAX_FLUSH_ATTEMPTS;
         for partition in partitions {
             while partition.next_fetch(&self.wait) == NextFetch::AfterFlush {
                 self.wait.woken().await;
                 match wakeups_left.checked_sub(1) {
                     Some(left) => wakeups_left = left,
-                    None => tokio::time::sleep(FLUSH_PAUSE).await,
+                    None => tokio::time::sleep(FLUSH_BACKOFF).await,
                 }
             }
         }
     }
 
-    fn round(&mut self, partitions: &Arc<[Arc<Partition>]>) -> Round {
-        let mut round = Round::default();
+    fn plan(&mut self, partitions: &Arc<[Arc<Partition>]>) -> FetchPlan {
+        let mut plan = FetchPlan::default();
         if self.due.is_none() {
             let keys: HashSet<Key> = partitions.iter().map(|p| key_of(p)).collect();
             self.failing.retain(|key, _| keys.contains(key));
             self.slow.retain(|key| keys.contains(key));
-            round.forgotten =
+            plan.forgotten =
                 self.session.keys().filter(|key| !keys.contains(*key)).copied().collect();
         }
         let candidates = self.due.as_deref().unwrap_or(partitions);
         let now = Instant::now();
-        let (before, from) = candidates.split_at(self.turn % candidates.len().max(1));
+        let (before, from) = candidates.split_at(self.start_index % candidates.len().max(1));
         for partition in from.iter().chain(before) {
             let key = key_of(partition);
             if let Some((_, until)) = self.failing.get(&key).filter(|(_, until)| *until > now) {
-                round.pause(partition, *until);
+                plan.pause(partition, *until);
                 continue;
             }
             let next = partition.next_fetch(&self.wait);
@@ -240,57 +240,57 @@ impl Fetcher {
             }
             match next {
                 NextFetch::From(position) if position.leader == self.leader => {
-                    let max_bytes = match self.may_take(partition, &mut round.limited) {
+                    let max_bytes = match self.throttle_allowance(partition, &mut plan.throttled) {
                         Allowance::Bytes(bytes) => i32::try_from(bytes).unwrap_or(i32::MAX),
                         Allowance::After(ms) => {
                             // Remove it from the session, or the leader would keep sending it.
                             if self.session.has(&key) {
-                                round.forgotten.push(key);
+                                plan.forgotten.push(key);
                             }
-                            round.pause(partition, now + Duration::from_millis(ms));
+                            plan.pause(partition, now + Duration::from_millis(ms));
                             continue;
                         }
                     };
                     let lags = !partition.is_in_sync();
                     if lags {
-                        round.lagging.push(Arc::clone(partition));
+                        plan.lagging.push(Arc::clone(partition));
                     }
-                    if lags || !self.session.knows(&key, partition, &position) {
+                    if lags || !self.session.is_current(&key, partition, &position) {
                         let partition = Arc::clone(partition);
                         let max_bytes =
                             max_bytes.min(self.replication.settings.partition_max_bytes);
-                        round.named.push(Named { key, partition, position, max_bytes });
+                        plan.updates.push(PartitionUpdate { key, partition, position, max_bytes });
                     }
                 }
                 NextFetch::AfterFlush if self.slow.contains(&key) => {
                     if self.session.has(&key) {
-                        round.forgotten.push(key);
+                        plan.forgotten.push(key);
                     }
-                    round.pause(partition, now + SLOW_FLUSH_CHECK);
+                    plan.pause(partition, now + SLOW_FLUSH_CHECK);
                 }
-                NextFetch::AfterFlush => round.flushing.push(Arc::clone(partition)),
+                NextFetch::AfterFlush => plan.flushing.push(Arc::clone(partition)),
                 NextFetch::From(_) | NextFetch::None => {
                     if self.session.has(&key) {
-                        round.forgotten.push(key);
+                        plan.forgotten.push(key);
                     }
                 }
             }
         }
-        round
+        plan
     }
 
-    /// Returns a partition's throttle allowance. `limited` is whether another partition in this
+    /// Returns a partition's throttle allowance. `throttled` is whether another partition in this
     /// request has already used it.
-    fn may_take(&self, partition: &Partition, limited: &mut bool) -> Allowance {
-        let limits = partition.limits_of_taking(self.replication.node_id);
+    fn throttle_allowance(&self, partition: &Partition, throttled: &mut bool) -> Allowance {
+        let limits = partition.follower_throttles(self.replication.node_id);
         if !limits.any() {
             return Allowance::Bytes(u64::MAX);
         }
         let now_ms = self.replication.clock.monotonic_ms();
-        match self.replication.partitions.throttles().taking.allowance(limits, now_ms) {
+        match self.replication.partitions.throttles().follower.allowance(limits, now_ms) {
             Allowance::Bytes(bytes) if bytes < u64::MAX => {
-                if std::mem::replace(limited, true) {
-                    Allowance::After(NEXT_LIMITED_MS)
+                if std::mem::replace(throttled, true) {
+                    Allowance::After(NEXT_THROTTLED_MS)
                 } else {
                     Allowance::Bytes(bytes)
                 }
@@ -299,10 +299,10 @@ impl Fetcher {
         }
     }
 
-    fn request(&self, round: &Round) -> FetchRequest {
+    fn request(&self, plan: &FetchPlan) -> FetchRequest {
         let settings = &self.replication.settings;
         // Shorten the long poll so that it does not delay a retry.
-        let until_retry = round.retry_at.map(|at| at.saturating_duration_since(Instant::now()));
+        let until_retry = plan.retry_at.map(|at| at.saturating_duration_since(Instant::now()));
         let max_wait = until_retry.map_or(settings.max_wait, |until| until.min(settings.max_wait));
         let request = FetchRequest {
             replica_state: ReplicaState {
@@ -314,47 +314,47 @@ impl Fetcher {
             max_bytes: settings.response_max_bytes,
             ..FetchRequest::default()
         };
-        self.session.fill(request, &round.named, &round.forgotten)
+        self.session.fill(request, &plan.updates, &plan.forgotten)
     }
 
     async fn fetch(&self, request: &FetchRequest) -> Result<FetchResponse, PeerError> {
-        let lane = self.number.saturating_mul(2).saturating_add(self.lane);
-        let channel = Channel::Replication(lane);
+        let connection_index = self.number.saturating_mul(2).saturating_add(self.connection_index);
+        let channel = Channel::Replication(connection_index);
         let timeout = self.replication.settings.max_wait + self.replication.settings.timeout;
         self.replication.peers.call(self.leader, channel, FETCH_VERSION, request, timeout).await
     }
 
-    async fn answered(&mut self, response: FetchResponse) {
+    async fn on_response(&mut self, response: FetchResponse) {
         if response.error_code != ErrorCode::NONE.0 {
-            self.refused(ErrorCode(response.error_code)).await;
+            self.on_error_response(ErrorCode(response.error_code)).await;
             return;
         }
-        if !self.session.answered(response.session_id) {
+        if !self.session.on_response(response.session_id) {
             self.due = None;
         }
-        let mut answers = Vec::new();
+        let mut responses = Vec::new();
         let mut bytes = 0;
         let mut syncs = false;
         for topic in response.responses {
             for data in topic.partitions {
                 let key = (topic.topic_id, data.partition_index);
                 bytes += data.records.len();
-                syncs |= cuts_log(&data);
+                syncs |= may_truncate(&data);
                 // Ignore partitions that were not requested.
-                if let Some((partition, position)) = self.session.take(&key, brings_work(&data)) {
+                if let Some((partition, position)) = self.session.take(&key, changes_log(&data)) {
                     self.count_throttled(&partition, data.records.len());
                     syncs |= data.log_start_offset > position.log_start_offset;
-                    answers.push(Answer { partition, position, data });
+                    responses.push(PartitionResponse { partition, position, data });
                 }
             }
         }
         let now_ms = self.replication.clock.now_ms();
         // Truncations and new log starts sync, and large appends are slow.
         let outcomes = if syncs || bytes > MAX_INLINE_BYTES {
-            let work = move || take_all(answers, now_ms);
+            let work = move || apply_all(responses, now_ms);
             tokio::task::spawn_blocking(work).await.unwrap_or_default()
         } else {
-            take_all(answers, now_ms)
+            apply_all(responses, now_ms)
         };
         let due: HashSet<Key> = self.due.iter().flatten().map(|p| key_of(p)).collect();
         for (partition, outcome) in outcomes {
@@ -374,16 +374,16 @@ impl Fetcher {
     }
 
     fn count_throttled(&self, partition: &Partition, bytes: usize) {
-        let limits = partition.limits_of_taking(self.replication.node_id);
+        let limits = partition.follower_throttles(self.replication.node_id);
         if limits.any() && bytes > 0 {
             let now_ms = self.replication.clock.monotonic_ms();
-            self.replication.partitions.throttles().taking.took(limits, bytes as u64, now_ms);
+            self.replication.partitions.throttles().follower.took(limits, bytes as u64, now_ms);
         }
     }
 
     /// Handles a top-level fetch error.
-    async fn refused(&mut self, code: ErrorCode) {
-        self.abandon();
+    async fn on_error_response(&mut self, code: ErrorCode) {
+        self.reset();
         let lost = [ErrorCode::FETCH_SESSION_ID_NOT_FOUND, ErrorCode::INVALID_FETCH_SESSION_EPOCH];
         if lost.contains(&code) {
             // The leader restarted or saw a new registration of this broker.
@@ -394,36 +394,36 @@ impl Fetcher {
         tokio::time::sleep(self.replication.settings.backoff).await;
     }
 
-    fn failed(&mut self, key: Key, partition: &Partition, error: &super::answer::AnswerError) {
+    fn failed(&mut self, key: Key, partition: &Partition, error: &super::response::ApplyError) {
         // It is added again after its backoff, regardless of the leader's session state.
         self.session.drop(&key);
-        let (times, until) = self.failing.entry(key).or_insert((0, Instant::now()));
+        let (failures, until) = self.failing.entry(key).or_insert((0, Instant::now()));
         let backoff = self.replication.settings.backoff;
-        let backoff = Backoff::new(backoff, MAX_BACKOFF.max(backoff)).delay((*times).min(10));
+        let backoff = Backoff::new(backoff, MAX_BACKOFF.max(backoff)).delay((*failures).min(10));
         // Stale leader metadata is normal after a leader change. Other errors are not.
-        if *times == 0 && !error.is_passing() {
+        if *failures == 0 && !error.is_transient() {
             tracing::warn!(%partition, leader = self.leader, "cannot replicate; will retry: {error}");
         }
-        *times = if error.is_passing() { 0 } else { times.saturating_add(1) };
+        *failures = if error.is_transient() { 0 } else { failures.saturating_add(1) };
         *until = Instant::now() + backoff.min(error.max_backoff());
     }
 
-    async fn unanswered(&mut self, error: &PeerError) {
+    async fn on_request_error(&mut self, error: &PeerError) {
         tracing::debug!(leader = self.leader, "fetch failed: {error}");
-        self.abandon();
+        self.reset();
         // Keep this short to notice a returning leader. The connection has a separate backoff.
-        tokio::time::sleep(self.replication.settings.backoff.min(MAX_PAUSE)).await;
+        tokio::time::sleep(self.replication.settings.backoff.min(MAX_REQUEST_BACKOFF)).await;
     }
 }
 
 /// Returns whether the response may require truncation.
-fn cuts_log(data: &PartitionData) -> bool {
+fn may_truncate(data: &PartitionData) -> bool {
     data.error_code != ErrorCode::NONE.0 || data.diverging_epoch.end_offset >= 0
 }
 
 /// Returns whether the response requires an append or truncation, so the position must be resent.
-fn brings_work(data: &PartitionData) -> bool {
-    cuts_log(data) || !data.records.is_empty()
+fn changes_log(data: &PartitionData) -> bool {
+    may_truncate(data) || !data.records.is_empty()
 }
 
 pub(super) fn key_of(partition: &Partition) -> Key {

@@ -18,22 +18,22 @@ pub(super) struct Followed {
 impl Followed {
     /// Applies a newer view. Returns whether any current or former follower is affected.
     pub(super) fn update(&mut self, view: Arc<PartitionsView>) -> bool {
-        let mut is_concerned = false;
+        let mut is_affected = false;
         for (before, now) in view.changes_since(&self.view) {
             for partition in before.into_iter().flat_map(|topic| topic.online()) {
                 let key = (partition.topic_id, partition.index);
-                is_concerned |= self.partitions.remove(&key).is_some();
+                is_affected |= self.partitions.remove(&key).is_some();
             }
             for partition in now.into_iter().flat_map(|topic| topic.online()) {
                 if let Some(leader) = partition.follows() {
                     let key = (partition.topic_id, partition.index);
                     self.partitions.insert(key, (leader, Arc::clone(partition)));
-                    is_concerned = true;
+                    is_affected = true;
                 }
             }
         }
         self.view = view;
-        is_concerned
+        is_affected
     }
 
     /// Each with its leader, sorted by topic id and index.

@@ -42,7 +42,7 @@ impl IsrManager {
         let period = (self.settings.max_lag / 2).clamp(MIN_PERIOD, MAX_PERIOD);
         let mut all = true;
         loop {
-            self.withdraw().await;
+            self.send_resignations().await;
             let (undecided, sent) = self.propose(all).await;
             if all || sent {
                 self.partitions.count_under_replicated();
@@ -54,7 +54,7 @@ impl IsrManager {
             };
             tokio::select! {
                 () = pause, if undecided => all = true,
-                () = self.partitions.isr_wanted().notified(), if !undecided => all = false,
+                () = self.partitions.isr_expansion_needed().notified(), if !undecided => all = false,
                 // Handle changes that arose during the last batch.
                 () = tokio::task::yield_now(), if sent && !undecided => all = false,
                 () = tokio::time::sleep(period) => all = true,
@@ -65,16 +65,16 @@ impl IsrManager {
 
     /// Sends pending withdrawals. Results arrive through the metadata, and rejected ones are
     /// retried.
-    async fn withdraw(&self) {
-        let due = self.partitions.withdrawals(&self.image.load());
+    async fn send_resignations(&self) {
+        let due = self.partitions.pending_resignations(&self.image.load());
         if due.is_empty() {
             return;
         }
         let outcomes = self.changes.alter_partitions(due.clone()).await;
-        for (of, outcome) in due.iter().zip(outcomes) {
-            let (topic_id, partition) = (of.topic_id, of.partition);
+        for (pending, outcome) in due.iter().zip(outcomes) {
+            let (topic_id, partition) = (pending.topic_id, pending.partition);
             tracing::info!(%topic_id, partition, ?outcome, "reported that this replica has no log");
-            self.partitions.withdrawn(of, &outcome);
+            self.partitions.on_resignation_outcome(pending, &outcome);
         }
     }
 
@@ -85,7 +85,7 @@ impl IsrManager {
         let now_ms = self.clock.monotonic_ms() as i64;
         let mut proposed: Vec<(Arc<Partition>, PartitionProposal)> = Vec::new();
         for partition in self.partitions.view().online() {
-            if !(all || partition.wants_isr_change()) {
+            if !(all || partition.needs_isr_expansion()) {
                 continue;
             }
             let eligible = |id: i32, epoch: i64| is_eligible(&image, id, epoch);
@@ -103,11 +103,13 @@ impl IsrManager {
         let now_ms = self.clock.monotonic_ms() as i64;
         let missing = std::iter::repeat(IsrOutcome::Unknown);
         let mut undecided = false;
-        for ((partition, of), outcome) in proposed.iter().zip(outcomes.into_iter().chain(missing)) {
+        for ((partition, pending), outcome) in
+            proposed.iter().zip(outcomes.into_iter().chain(missing))
+        {
             undecided |= !matches!(outcome, IsrOutcome::Decided { .. });
-            let wanted: BTreeMap<_, _> = of.proposal.isr.iter().copied().collect();
-            tracing::info!(%partition, ?wanted, ?outcome, "proposed an ISR change");
-            partition.isr_answered(&of.proposal, outcome, now_ms);
+            let isr: BTreeMap<_, _> = pending.proposal.isr.iter().copied().collect();
+            tracing::info!(%partition, ?isr, ?outcome, "proposed an ISR change");
+            partition.on_isr_response(&pending.proposal, outcome, now_ms);
         }
         (undecided, true)
     }

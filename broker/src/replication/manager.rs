@@ -34,7 +34,7 @@ pub(crate) struct Replication {
 const MAX_FETCHERS: u64 = 1_000;
 
 /// A fetcher's current partition assignment.
-pub(super) type Feed = watch::Sender<Arc<[Arc<Partition>]>>;
+pub(super) type Assignment = watch::Sender<Arc<[Arc<Partition>]>>;
 
 /// A leader id and fetcher index.
 type Source = (i32, u16);
@@ -54,7 +54,7 @@ impl Replication {
     }
 
     async fn run(self, tasks: TaskTracker, shutdown: CancellationToken) {
-        let mut fetchers: HashMap<Source, Feed> = HashMap::new();
+        let mut fetchers: HashMap<Source, Assignment> = HashMap::new();
         let (mut followed, mut per_leader) = (Followed::default(), self.fetchers());
         let mut changes = self.partitions.changes();
         loop {
@@ -64,7 +64,12 @@ impl Replication {
             published.as_mut().enable();
             let before = std::mem::replace(&mut per_leader, self.fetchers());
             if followed.update(self.partitions.view()) || per_leader != before {
-                self.feed(&mut fetchers, wanted(&followed, per_leader), &tasks, &shutdown);
+                self.assign(
+                    &mut fetchers,
+                    desired_assignments(&followed, per_leader),
+                    &tasks,
+                    &shutdown,
+                );
             }
             tokio::select! {
                 changed = changes.changed() => if changed.is_err() { return },
@@ -75,32 +80,32 @@ impl Replication {
     }
 
     /// Assigns partitions to fetchers and starts missing fetchers.
-    fn feed(
+    fn assign(
         &self,
-        fetchers: &mut HashMap<Source, Feed>,
-        wanted: HashMap<Source, Vec<Arc<Partition>>>,
+        fetchers: &mut HashMap<Source, Assignment>,
+        desired_assignments: HashMap<Source, Vec<Arc<Partition>>>,
         tasks: &TaskTracker,
         shutdown: &CancellationToken,
     ) {
         // A fetcher whose feed is dropped ends.
-        fetchers.retain(|source, _| wanted.contains_key(source));
-        for (source, partitions) in wanted {
+        fetchers.retain(|source, _| desired_assignments.contains_key(source));
+        for (source, partitions) in desired_assignments {
             let partitions: Arc<[_]> = partitions.into();
-            if let Some(feed) = fetchers.get(&source) {
-                feed.send_if_modified(|fed| {
-                    let same = fed.len() == partitions.len()
-                        && fed.iter().zip(&*partitions).all(|(a, b)| Arc::ptr_eq(a, b));
-                    *fed = partitions;
+            if let Some(sender) = fetchers.get(&source) {
+                sender.send_if_modified(|assigned| {
+                    let same = assigned.len() == partitions.len()
+                        && assigned.iter().zip(&*partitions).all(|(a, b)| Arc::ptr_eq(a, b));
+                    *assigned = partitions;
                     !same
                 });
             } else {
-                let (feed, fed) = watch::channel(partitions);
-                let fetcher = Fetcher::new(self.clone(), source, fed);
+                let (sender, assigned) = watch::channel(partitions);
+                let fetcher = Fetcher::new(self.clone(), source, assigned);
                 let shutdown = shutdown.clone();
                 tasks.spawn(async move {
                     shutdown.run_until_cancelled(fetcher.run()).await;
                 });
-                fetchers.insert(source, feed);
+                fetchers.insert(source, sender);
             }
         }
     }
@@ -112,13 +117,19 @@ impl Replication {
     }
 }
 
-fn wanted(followed: &Followed, per_leader: u64) -> HashMap<Source, Vec<Arc<Partition>>> {
-    let mut wanted: HashMap<Source, Vec<_>> = HashMap::new();
+fn desired_assignments(
+    followed: &Followed,
+    per_leader: u64,
+) -> HashMap<Source, Vec<Arc<Partition>>> {
+    let mut desired_assignments: HashMap<Source, Vec<_>> = HashMap::new();
     for (leader, partition) in followed.iter() {
         let mut hasher = DefaultHasher::new();
         (&*partition.topic, partition.index).hash(&mut hasher);
         let number = hasher.finish() % per_leader;
-        wanted.entry((*leader, number as u16)).or_default().push(Arc::clone(partition));
+        desired_assignments
+            .entry((*leader, number as u16))
+            .or_default()
+            .push(Arc::clone(partition));
     }
-    wanted
+    desired_assignments
 }

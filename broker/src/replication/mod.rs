@@ -6,7 +6,7 @@
 //! | [`followed`] | the incrementally maintained set of followed partitions |
 //! | [`fetcher`] | one long poll after another to one leader; flushes, truncates, backs off |
 //! | [`session`] | incremental fetch sessions (KIP-227) |
-//! | [`answer`] | applies a fetch response to one partition |
+//! | [`response`] | applies a fetch response to one partition |
 //! | [`isr`] | proposes changes of in-sync replicas to the controller ([`IsrChanges`]) |
 //! | [`alter_partition`] | encodes those proposals |
 //! | [`selector`] | the replica that a consumer should read from (KIP-392) |
@@ -18,11 +18,11 @@
 //! process has a broker epoch, so no leader mistakes it for its predecessor (KIP-903).
 
 pub(crate) mod alter_partition;
-mod answer;
 mod fetcher;
 mod followed;
 mod isr;
 mod manager;
+mod response;
 mod selector;
 mod session;
 
@@ -32,7 +32,7 @@ use crate::config::Configs;
 
 pub(crate) use isr::IsrChanges;
 pub(crate) use manager::Replication;
-pub(crate) use selector::{preferred_replica, reads_near};
+pub(crate) use selector::{fetch_from_follower, preferred_replica};
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ReplicationSettings {
@@ -53,7 +53,7 @@ pub(crate) struct ReplicationSettings {
 }
 
 impl ReplicationSettings {
-    pub(crate) fn of(configs: &Configs) -> Self {
+    pub(crate) fn from_configs(configs: &Configs) -> Self {
         let int = |key: &str| i32::try_from(configs.static_long(key)).unwrap_or(i32::MAX);
         let ms =
             |key: &str| Duration::from_millis(u64::try_from(configs.static_long(key)).unwrap_or(0));

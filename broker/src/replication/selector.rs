@@ -6,7 +6,7 @@ use crate::config::Configs;
 const RACK_AWARE: &str = "RackAwareReplicaSelector";
 
 /// Whether consumers are sent to replicas in their own rack (`replica.selector.class`).
-pub(crate) fn reads_near(configs: &Configs, image: &MetadataImage) -> bool {
+pub(crate) fn fetch_from_follower(configs: &Configs, image: &MetadataImage) -> bool {
     let class = configs.broker(image, "replica.selector.class");
     class.is_some_and(|class| class.rsplit('.').next() == Some(RACK_AWARE))
 }
@@ -23,8 +23,8 @@ pub(crate) fn preferred_replica(
     if own_rack == rack {
         return None;
     }
-    let is_near =
+    let is_in_rack =
         |id: i32| image.broker(id).is_some_and(|b| !b.fenced && b.rack.as_deref() == Some(rack));
-    let near = candidates().into_iter().filter(|(id, _)| is_near(*id));
-    near.max_by_key(|(_, end)| *end).map(|(id, _)| id)
+    let in_rack = candidates().into_iter().filter(|(id, _)| is_in_rack(*id));
+    in_rack.max_by_key(|(_, end)| *end).map(|(id, _)| id)
 }

@@ -13,7 +13,7 @@ use crate::partition::Partition;
 
 /// A partition and its new fetch position.
 #[derive(Debug)]
-pub(super) struct Named {
+pub(super) struct PartitionUpdate {
     pub(super) key: Key,
     pub(super) partition: Arc<Partition>,
     pub(super) position: FetchPosition,
@@ -28,11 +28,11 @@ pub(super) struct Session {
     id: i32,
     epoch: i32,
     /// The positions sent to the leader, including the in-flight request's.
-    known: HashMap<Key, Known>,
+    sent: HashMap<Key, SentPosition>,
 }
 
 #[derive(Debug)]
-struct Known {
+struct SentPosition {
     partition: Arc<Partition>,
     position: FetchPosition,
     /// Whether the position must be resent because the last response required work.
@@ -41,44 +41,49 @@ struct Known {
 
 impl Session {
     /// Resets the session, keeping its id so that the next request closes it.
-    pub(super) fn abandon(&mut self) {
+    pub(super) fn reset(&mut self) {
         self.epoch = 0;
-        self.known.clear();
+        self.sent.clear();
     }
 
     /// Returns whether the next request creates a session. Leaders with sessions answer it
     /// immediately.
-    pub(super) fn begins(&self) -> bool {
+    pub(super) fn is_initial(&self) -> bool {
         self.epoch == 0
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.known.is_empty()
+        self.sent.is_empty()
     }
 
     pub(super) fn keys(&self) -> impl Iterator<Item = &Key> {
-        self.known.keys()
+        self.sent.keys()
     }
 
     pub(super) fn has(&self, key: &Key) -> bool {
-        self.known.contains_key(key)
+        self.sent.contains_key(key)
     }
 
     /// Returns whether the leader already has this position.
-    pub(super) fn knows(&self, key: &Key, of: &Arc<Partition>, position: &FetchPosition) -> bool {
-        self.known.get(key).is_some_and(|known| {
-            !known.stale && known.position == *position && Arc::ptr_eq(&known.partition, of)
+    pub(super) fn is_current(
+        &self,
+        key: &Key,
+        partition: &Arc<Partition>,
+        position: &FetchPosition,
+    ) -> bool {
+        self.sent.get(key).is_some_and(|sent| {
+            !sent.stale && sent.position == *position && Arc::ptr_eq(&sent.partition, partition)
         })
     }
 
     /// Records the changes about to be sent.
-    pub(super) fn name(&mut self, named: &[Named], forgotten: &[Key]) {
+    pub(super) fn record_updates(&mut self, updates: &[PartitionUpdate], forgotten: &[Key]) {
         for key in forgotten {
-            self.known.remove(key);
+            self.sent.remove(key);
         }
-        for Named { key, partition, position, .. } in named {
+        for PartitionUpdate { key, partition, position, .. } in updates {
             let partition = Arc::clone(partition);
-            self.known.insert(*key, Known { partition, position: *position, stale: false });
+            self.sent.insert(*key, SentPosition { partition, position: *position, stale: false });
         }
     }
 
@@ -86,12 +91,12 @@ impl Session {
     pub(super) fn fill(
         &self,
         mut request: FetchRequest,
-        named: &[Named],
+        updates: &[PartitionUpdate],
         forgotten: &[Key],
     ) -> FetchRequest {
         (request.session_id, request.session_epoch) = (self.id, self.epoch);
-        for Named { key: (topic_id, partition), position, max_bytes, .. } in named {
-            let wanted = FetchPartition {
+        for PartitionUpdate { key: (topic_id, partition), position, max_bytes, .. } in updates {
+            let requested = FetchPartition {
                 partition: *partition,
                 current_leader_epoch: position.leader_epoch,
                 fetch_offset: position.offset,
@@ -101,10 +106,10 @@ impl Session {
                 ..FetchPartition::default()
             };
             match request.topics.last_mut().filter(|topic| topic.topic_id == *topic_id) {
-                Some(topic) => topic.partitions.push(wanted),
+                Some(topic) => topic.partitions.push(requested),
                 None => request.topics.push(FetchTopic {
                     topic_id: *topic_id,
-                    partitions: vec![wanted],
+                    partitions: vec![requested],
                     ..FetchTopic::default()
                 }),
             }
@@ -127,7 +132,7 @@ impl Session {
 
     /// Handles a response. Returns whether the leader keeps a session, without which every fetch is
     /// full.
-    pub(super) fn answered(&mut self, session_id: i32) -> bool {
+    pub(super) fn on_response(&mut self, session_id: i32) -> bool {
         if self.epoch == 0 {
             self.id = session_id;
         }
@@ -135,24 +140,24 @@ impl Session {
         if kept {
             self.epoch = self.epoch.checked_add(1).unwrap_or(1);
         } else {
-            self.known.values_mut().for_each(|known| known.stale = true);
+            self.sent.values_mut().for_each(|sent| sent.stale = true);
         }
         kept
     }
 
-    /// Returns a response entry's partition and requested position. `brings_work` sets `stale`.
+    /// Returns a response entry's partition and requested position. `changes_log` sets `stale`.
     pub(super) fn take(
         &mut self,
         key: &Key,
-        brings_work: bool,
+        changes_log: bool,
     ) -> Option<(Arc<Partition>, FetchPosition)> {
-        let known = self.known.get_mut(key)?;
-        known.stale |= brings_work;
-        Some((Arc::clone(&known.partition), known.position))
+        let sent = self.sent.get_mut(key)?;
+        sent.stale |= changes_log;
+        Some((Arc::clone(&sent.partition), sent.position))
     }
 
     /// Forgets a partition, so that it is sent again.
     pub(super) fn drop(&mut self, key: &Key) {
-        self.known.remove(key);
+        self.sent.remove(key);
     }
 }

@@ -18,9 +18,9 @@ use transport::SettingsError;
 
 use super::http::{message, not_active};
 use super::{Safety, Slot};
+use crate::authentication::verify_password;
 use crate::listener::Listener;
-use crate::login::is_password_of;
-use crate::session::{Identity, Proof};
+use crate::session::{AuthMethod, Identity};
 
 /// TLS and authentication for the admin port.
 #[derive(Debug)]
@@ -34,7 +34,10 @@ pub(crate) struct Access {
 
 impl Access {
     /// Applies the settings of the inter-broker listener to the admin port at `address`.
-    pub(crate) fn of(listener: &Listener, address: SocketAddr) -> Result<Access, SettingsError> {
+    pub(crate) fn for_request(
+        listener: &Listener,
+        address: SocketAddr,
+    ) -> Result<Access, SettingsError> {
         let is = |key: &str, value: &str| {
             listener
                 .properties
@@ -55,20 +58,20 @@ impl Access {
 
     async fn check(&self, safety: &Arc<Safety>, request: &Parts) -> Result<(), Denied> {
         let verify = |credentials| verify(Arc::clone(safety), credentials);
-        let (user, proof) = match self.logins.user(request, verify).await {
+        let (user, auth_method) = match self.logins.user(request, verify).await {
             Err(denied @ (Denied::NotEncrypted | Denied::NoLogin)) if self.allows_anonymous => {
-                (User::anonymous(request).ok_or(denied)?, Proof::Nothing)
+                (User::anonymous(request).ok_or(denied)?, AuthMethod::Anonymous)
             }
             Err(Denied::NotEncrypted) if self.https.is_none() => {
-                let why = "this request needs authentication over TLS, but the broker has no \
+                let reason = "this request needs authentication over TLS, but the broker has no \
                            usable key store; set ssl.keystore.location";
-                return Err(Denied::Forbidden(why.to_owned()));
+                return Err(Denied::Forbidden(reason.to_owned()));
             }
-            user => (user?, Proof::Credentials),
+            user => (user?, AuthMethod::Credentials),
         };
         let (listener, peer) = (safety.listeners.primary(), SocketAddr::new(user.address, 0));
         let anonymous = Identity::anonymous(listener.name.clone(), listener.protocol, peer);
-        let identity = Identity { principal: user.principal.clone(), proof, ..anonymous };
+        let identity = Identity { principal: user.principal.clone(), auth_method, ..anonymous };
         let operation = match request.method {
             Method::GET | Method::HEAD => Operation::Describe,
             _ => Operation::Alter,
@@ -92,7 +95,7 @@ async fn verify(
     let Credentials::Basic { user, password } = credentials else { return Err(Denied::WrongLogin) };
     let principal = Principal::user(&user);
     match tokio::task::spawn_blocking(move || {
-        is_password_of(&safety.authenticator, &user, &password)
+        verify_password(&safety.authenticator, &user, &password)
     })
     .await
     {

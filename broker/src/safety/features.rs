@@ -5,25 +5,25 @@ use quorum::features::{Feature, SUPPORTED};
 
 use super::Safety;
 use super::actions::ActionError;
-use super::answers::{FeatureAnswer, FeaturesAnswer};
-use super::questions::{NotActive, confirm};
+use super::queries::{NotActive, confirm_active};
+use super::responses::{FeatureLevel, FeaturesResponse};
 use crate::cluster::features;
 
 /// The finalized levels, and the highest that this version supports.
-pub(super) async fn ask(safety: &Safety) -> Result<FeaturesAnswer, NotActive> {
-    confirm(safety).await?;
+pub(super) async fn get(safety: &Safety) -> Result<FeaturesResponse, NotActive> {
+    confirm_active(safety).await?;
     let image = safety.cluster.image();
-    let answer = |feature: &Feature| FeatureAnswer {
+    let level = |feature: &Feature| FeatureLevel {
         name: feature.name,
         level: image.feature_level(feature.name),
         highest: feature.max,
     };
-    Ok(FeaturesAnswer { features: SUPPORTED.iter().map(answer).collect() })
+    Ok(FeaturesResponse { features: SUPPORTED.iter().map(level).collect() })
 }
 
 /// Raises all of them to the highest level that this version supports, or none if any node does not
 /// support one.
 pub(super) async fn raise(safety: &Safety) -> Result<(), ActionError> {
-    confirm(safety).await?;
-    features::raise(&safety.cluster).await.map(drop).map_err(ActionError::Refused)
+    confirm_active(safety).await?;
+    features::raise(&safety.cluster).await.map(drop).map_err(ActionError::Conflict)
 }

@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 
 use super::access::{Access, admit};
 use super::actions::{self, ActionError};
-use super::answers::Message;
-use super::questions::{self, NotActive};
+use super::queries::{self, NotActive};
+use super::responses::Message;
 use super::{Safety, Slot, bandwidth, features};
 
 const CLUSTER_ID: HeaderName = HeaderName::from_static("vltava-cluster-id");
@@ -24,7 +24,7 @@ const MAX_BROKERS: usize = 1_000;
 /// Replicas that a partition may have.
 const MAX_REPLICAS: usize = 1_000;
 
-type Ready = State<Arc<Slot>>;
+type SlotState = State<Arc<Slot>>;
 
 fn routes() -> Router<Arc<Slot>> {
     Router::new()
@@ -34,7 +34,7 @@ fn routes() -> Router<Arc<Slot>> {
         .route("/safety/drain", post(drain))
         .route("/safety/evacuate", post(evacuate))
         .route("/safety/spread", get(proposal).post(spread))
-        .route("/safety/bandwidth", get(bandwidth_now).post(limit_bandwidth))
+        .route("/safety/bandwidth", get(get_bandwidth).post(limit_bandwidth))
         .route("/safety/features", get(feature_levels).post(raise_features))
         .route("/safety/resize", post(resize))
         .route("/safety/stop-moves", post(stop_moves))
@@ -43,14 +43,14 @@ fn routes() -> Router<Arc<Slot>> {
 
 pub(crate) fn router(slot: Arc<Slot>, access: Access) -> Router {
     routes()
-        .layer(middleware::from_fn_with_state(Arc::clone(&slot), say_who_answers))
+        .layer(middleware::from_fn_with_state(Arc::clone(&slot), add_identity_headers))
         .with_state(Arc::clone(&slot))
         .route_layer(middleware::from_fn_with_state((Arc::new(access), slot), admit))
 }
 
 /// Adds the cluster id and metadata offset to each response, so callers can detect a wrong or stale
 /// cluster.
-async fn say_who_answers(State(slot): Ready, request: Request, next: Next) -> Response {
+async fn add_identity_headers(State(slot): SlotState, request: Request, next: Next) -> Response {
     let mut response = next.run(request).await;
     let Some(safety) = slot.get() else { return response };
     let Some(status) = safety.cluster.quorum.status().await else { return response };
@@ -63,24 +63,24 @@ async fn say_who_answers(State(slot): Ready, request: Request, next: Next) -> Re
 }
 
 #[derive(Debug, Deserialize)]
-struct Named {
+struct BrokersQuery {
     #[serde(alias = "broker")]
     brokers: String,
 }
 
 #[derive(Debug, Deserialize)]
-struct Wish {
+struct ResizeQuery {
     topic: String,
     replicas: usize,
 }
 
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Limit {
+struct BandwidthQuery {
     bytes_per_second: Option<i64>,
 }
 
-impl Named {
+impl BrokersQuery {
     fn ids(&self) -> Result<Vec<i32>, Box<Response>> {
         let ids: Result<Vec<i32>, _> =
             self.brokers.split(',').map(|id| id.trim().parse::<i32>()).collect();
@@ -104,125 +104,131 @@ pub(super) fn not_active(controller: Option<i32>) -> Response {
     message(StatusCode::SERVICE_UNAVAILABLE, text.to_owned(), controller)
 }
 
-fn told<T: Serialize>(answer: Result<T, NotActive>) -> Response {
-    match answer {
-        Ok(answer) => Json(answer).into_response(),
+fn query_response<T: Serialize>(result: Result<T, NotActive>) -> Response {
+    match result {
+        Ok(result) => Json(result).into_response(),
         Err(NotActive(controller)) => not_active(controller),
     }
 }
 
-fn done<T: Serialize>(answer: Result<T, ActionError>) -> Response {
-    match answer {
-        Ok(answer) => Json(answer).into_response(),
+fn action_response<T: Serialize>(result: Result<T, ActionError>) -> Response {
+    match result {
+        Ok(result) => Json(result).into_response(),
         Err(ActionError::NotActive(controller)) => not_active(controller),
-        Err(ActionError::Refused(why)) => message(StatusCode::CONFLICT, why, None),
-        Err(ActionError::Missing(why)) => message(StatusCode::NOT_FOUND, why, None),
+        Err(ActionError::Conflict(reason)) => message(StatusCode::CONFLICT, reason, None),
+        Err(ActionError::NotFound(reason)) => message(StatusCode::NOT_FOUND, reason, None),
     }
 }
 
 /// The broker, once it serves.
-fn of(slot: &Slot) -> Result<Arc<Safety>, Box<Response>> {
+fn require_ready(slot: &Slot) -> Result<Arc<Safety>, Box<Response>> {
     slot.get().ok_or_else(|| Box::new(not_active(None)))
 }
 
 /// Runs `$ask` with the broker and the ids of the query.
-macro_rules! asked {
-    ($slot:ident, $query:ident, |$safety:ident, $ids:ident| $ask:expr) => {{
-        let ($safety, $ids) = match (of(&$slot), $query.ids()) {
+macro_rules! with_brokers {
+    ($slot:ident, $query:ident, |$safety:ident, $ids:ident| $body:expr) => {{
+        let ($safety, $ids) = match (require_ready(&$slot), $query.ids()) {
             (Ok(safety), Ok(ids)) => (safety, ids),
-            (Err(refusal), _) | (_, Err(refusal)) => return *refusal,
+            (Err(response), _) | (_, Err(response)) => return *response,
         };
-        $ask
+        $body
     }};
 }
 
-async fn restart(State(slot): Ready, Query(query): Query<Named>) -> Response {
-    asked!(slot, query, |safety, ids| told(questions::restart(&safety, ids).await))
+async fn restart(State(slot): SlotState, Query(query): Query<BrokersQuery>) -> Response {
+    with_brokers!(slot, query, |safety, ids| query_response(queries::restart(&safety, ids).await))
 }
 
-async fn replicas(State(slot): Ready, Query(query): Query<Named>) -> Response {
-    asked!(slot, query, |safety, ids| told(questions::replicas(&safety, &ids).await))
+async fn replicas(State(slot): SlotState, Query(query): Query<BrokersQuery>) -> Response {
+    with_brokers!(slot, query, |safety, ids| query_response(queries::replicas(&safety, &ids).await))
 }
 
-async fn quorum(State(slot): Ready) -> Response {
-    match of(&slot) {
-        Ok(safety) => told(questions::quorum(&safety).await),
-        Err(refusal) => *refusal,
+async fn quorum(State(slot): SlotState) -> Response {
+    match require_ready(&slot) {
+        Ok(safety) => query_response(queries::quorum(&safety).await),
+        Err(response) => *response,
     }
 }
 
-async fn drain(State(slot): Ready, Query(query): Query<Named>) -> Response {
-    asked!(slot, query, |safety, ids| done(actions::drain(&safety, ids).await))
+async fn drain(State(slot): SlotState, Query(query): Query<BrokersQuery>) -> Response {
+    with_brokers!(slot, query, |safety, ids| action_response(actions::drain(&safety, ids).await))
 }
 
-async fn evacuate(State(slot): Ready, Query(query): Query<Named>) -> Response {
-    asked!(slot, query, |safety, ids| done(actions::move_off(&safety, &ids).await))
+async fn evacuate(State(slot): SlotState, Query(query): Query<BrokersQuery>) -> Response {
+    with_brokers!(slot, query, |safety, ids| action_response(
+        actions::evacuate_brokers(&safety, &ids).await
+    ))
 }
 
-async fn spread(State(slot): Ready) -> Response {
-    match of(&slot) {
-        Ok(safety) => done(actions::spread_out(&safety).await),
-        Err(refusal) => *refusal,
+async fn spread(State(slot): SlotState) -> Response {
+    match require_ready(&slot) {
+        Ok(safety) => action_response(actions::rebalance(&safety).await),
+        Err(response) => *response,
     }
 }
 
-async fn proposal(State(slot): Ready) -> Response {
-    match of(&slot) {
-        Ok(safety) => told(questions::proposal(&safety).await),
-        Err(refusal) => *refusal,
+async fn proposal(State(slot): SlotState) -> Response {
+    match require_ready(&slot) {
+        Ok(safety) => query_response(queries::proposal(&safety).await),
+        Err(response) => *response,
     }
 }
 
-async fn bandwidth_now(State(slot): Ready) -> Response {
-    match of(&slot) {
-        Ok(safety) => told(bandwidth::ask(&safety).await),
-        Err(refusal) => *refusal,
+async fn get_bandwidth(State(slot): SlotState) -> Response {
+    match require_ready(&slot) {
+        Ok(safety) => query_response(bandwidth::get(&safety).await),
+        Err(response) => *response,
     }
 }
 
-async fn limit_bandwidth(State(slot): Ready, Query(limit): Query<Limit>) -> Response {
+async fn limit_bandwidth(State(slot): SlotState, Query(limit): Query<BandwidthQuery>) -> Response {
     if limit.bytes_per_second.is_some_and(|rate| rate < 1) {
         let text = "bytesPerSecond must be at least 1; omit it for no limit".to_owned();
         return message(StatusCode::BAD_REQUEST, text, None);
     }
-    match of(&slot) {
-        Ok(safety) => done(bandwidth::limit(&safety, limit.bytes_per_second).await),
-        Err(refusal) => *refusal,
+    match require_ready(&slot) {
+        Ok(safety) => action_response(bandwidth::limit(&safety, limit.bytes_per_second).await),
+        Err(response) => *response,
     }
 }
 
-async fn feature_levels(State(slot): Ready) -> Response {
-    match of(&slot) {
-        Ok(safety) => told(features::ask(&safety).await),
-        Err(refusal) => *refusal,
+async fn feature_levels(State(slot): SlotState) -> Response {
+    match require_ready(&slot) {
+        Ok(safety) => query_response(features::get(&safety).await),
+        Err(response) => *response,
     }
 }
 
-async fn raise_features(State(slot): Ready) -> Response {
-    match of(&slot) {
-        Ok(safety) => done(features::raise(&safety).await),
-        Err(refusal) => *refusal,
+async fn raise_features(State(slot): SlotState) -> Response {
+    match require_ready(&slot) {
+        Ok(safety) => action_response(features::raise(&safety).await),
+        Err(response) => *response,
     }
 }
 
-async fn resize(State(slot): Ready, Query(wish): Query<Wish>) -> Response {
-    if !(1..=MAX_REPLICAS).contains(&wish.replicas) {
-        let text = format!("replicas={}: write 1 to {MAX_REPLICAS}", wish.replicas);
+async fn resize(State(slot): SlotState, Query(query): Query<ResizeQuery>) -> Response {
+    if !(1..=MAX_REPLICAS).contains(&query.replicas) {
+        let text = format!("replicas={}: write 1 to {MAX_REPLICAS}", query.replicas);
         return message(StatusCode::BAD_REQUEST, text, None);
     }
-    match of(&slot) {
-        Ok(safety) => done(actions::resize_topic(&safety, &wish.topic, wish.replicas).await),
-        Err(refusal) => *refusal,
+    match require_ready(&slot) {
+        Ok(safety) => {
+            action_response(actions::resize_topic(&safety, &query.topic, query.replicas).await)
+        }
+        Err(response) => *response,
     }
 }
 
-async fn stop_moves(State(slot): Ready, Query(query): Query<Named>) -> Response {
-    asked!(slot, query, |safety, ids| done(actions::stop_moves(&safety, &ids).await))
+async fn stop_moves(State(slot): SlotState, Query(query): Query<BrokersQuery>) -> Response {
+    with_brokers!(slot, query, |safety, ids| action_response(
+        actions::stop_moves(&safety, &ids).await
+    ))
 }
 
-async fn unregister(State(slot): Ready, Query(query): Query<Named>) -> Response {
-    asked!(slot, query, |safety, ids| match ids.as_slice() {
-        [id] => done(actions::unregister(&safety, *id).await),
+async fn unregister(State(slot): SlotState, Query(query): Query<BrokersQuery>) -> Response {
+    with_brokers!(slot, query, |safety, ids| match ids.as_slice() {
+        [id] => action_response(actions::unregister(&safety, *id).await),
         _ => message(
             StatusCode::BAD_REQUEST,
             "specify exactly one broker as broker=N".to_owned(),

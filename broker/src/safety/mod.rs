@@ -26,28 +26,28 @@
 //! |---|---|
 //! | [`http`] | paths, queries, status codes |
 //! | [`access`] | authorization |
-//! | [`answers`] | JSON response types |
-//! | [`questions`], [`actions`] | handlers |
+//! | [`results`] | JSON response types |
+//! | [`queries`], [`actions`] | handlers |
 //! | [`bandwidth`] | the reassignment throttle |
 //! | [`features`] | levels of features |
-//! | [`minimum`] | minimum ISR adjustment on resize |
+//! | [`min_isr`] | minimum ISR adjustment on resize |
 //! | [`survey`] | partition sizes, traffic and free disk space |
 
 use std::sync::{Arc, OnceLock, Weak};
 
+use crate::authentication::Authenticator;
 use crate::cluster::Cluster;
 use crate::listener::Listeners;
-use crate::login::Authenticator;
 use crate::partition::Partitions;
 
 mod access;
 mod actions;
-mod answers;
 mod bandwidth;
 mod features;
 mod http;
-mod minimum;
-mod questions;
+mod min_isr;
+mod queries;
+mod responses;
 mod survey;
 
 pub(crate) use access::Access;

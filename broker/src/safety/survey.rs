@@ -24,26 +24,27 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Queries all brokers.
 pub(super) async fn gather(safety: &Safety) -> Survey {
-    gather_with_unanswered(safety).await.0
+    gather_with_unreachable(safety).await.0
 }
 
 /// Queries all brokers, and also returns those that did not describe their log directories.
-pub(super) async fn gather_with_unanswered(safety: &Safety) -> (Survey, Vec<i32>) {
+pub(super) async fn gather_with_unreachable(safety: &Safety) -> (Survey, Vec<i32>) {
     let image = safety.cluster.image();
     let ids: HashSet<i32> = image
         .brokers()
         .map(|b| b.id)
         .chain(safety.cluster.roles.broker.then_some(safety.cluster.node_id))
         .collect();
-    let answers = join_all(ids.into_iter().map(async |id| (id, ask(safety, id).await))).await;
-    let unanswered = answers.iter().filter(|(_, (dirs, _))| dirs.is_none());
-    let unanswered = unanswered.map(|(id, _)| *id).collect();
+    let responses =
+        join_all(ids.into_iter().map(async |id| (id, query_broker(safety, id).await))).await;
+    let unreachable = responses.iter().filter(|(_, (dirs, _))| dirs.is_none());
+    let unreachable = unreachable.map(|(id, _)| *id).collect();
     let reports =
-        answers.into_iter().map(|(id, (dirs, traffic))| report(&image, id, dirs, traffic));
-    (Survey::of(&image, &reports.collect::<Vec<_>>()), unanswered)
+        responses.into_iter().map(|(id, (dirs, traffic))| report(&image, id, dirs, traffic));
+    (Survey::of(&image, &reports.collect::<Vec<_>>()), unreachable)
 }
 
-async fn ask(
+async fn query_broker(
     safety: &Safety,
     id: i32,
 ) -> (Option<DescribeLogDirsResponse>, Option<PartitionTrafficResponse>) {
@@ -68,7 +69,7 @@ fn report(
     dirs: Option<DescribeLogDirsResponse>,
     traffic: Option<PartitionTrafficResponse>,
 ) -> Report {
-    let dirs = dirs.map(|answer| answer.results).unwrap_or_default();
+    let dirs = dirs.map(|response| response.results).unwrap_or_default();
     let disks = dirs.iter().filter_map(|dir| {
         let total = u64::try_from(dir.total_bytes).ok()?;
         Some((total, u64::try_from(dir.usable_bytes).ok()?))
@@ -77,20 +78,20 @@ fn report(
     let disk = disks.min_by_key(|(_, usable)| *usable);
     let mut sizes = Vec::new();
     for topic in dirs.into_iter().flat_map(|dir| dir.topics) {
-        let Some(known) = image.topic(&topic.name) else { continue };
+        let Some(topic_image) = image.topic(&topic.name) else { continue };
         // A replica that moves within its broker counts once.
         let present = topic.partitions.into_iter().filter(|partition| !partition.is_future_key);
         sizes.extend(present.map(|partition| {
             let bytes = u64::try_from(partition.partition_size).unwrap_or(0);
-            ((known.id, partition.partition_index), bytes)
+            ((topic_image.id, partition.partition_index), bytes)
         }));
     }
-    let traffic = traffic.filter(|answer| answer.error_code == 0).map(rates);
+    let traffic = traffic.filter(|response| response.error_code == 0).map(rates);
     Report { broker, sizes, disk, traffic }
 }
 
-fn rates(answer: PartitionTrafficResponse) -> Vec<((protocol::Uuid, i32), Rate)> {
-    let each = answer.topics.into_iter().flat_map(|topic| {
+fn rates(response: PartitionTrafficResponse) -> Vec<((protocol::Uuid, i32), Rate)> {
+    let each = response.topics.into_iter().flat_map(|topic| {
         topic.partitions.into_iter().map(move |partition| {
             let rate = Rate {
                 bytes_in: u64::try_from(partition.bytes_in_per_second).unwrap_or(0),
@@ -124,18 +125,18 @@ mod tests {
             (report.disk, report.traffic)
         };
         assert_eq!(of(None, None), (None, None));
-        let refused = PartitionTrafficResponse { error_code: 104, ..Default::default() };
-        assert_eq!(of(Some(dirs(-1, -1)), Some(refused)), (None, None));
-        let answer = of(Some(dirs(100, 40)), Some(PartitionTrafficResponse::default()));
-        assert_eq!(answer, (Some((100, 40)), Some(vec![])));
+        let rejected = PartitionTrafficResponse { error_code: 104, ..Default::default() };
+        assert_eq!(of(Some(dirs(-1, -1)), Some(rejected)), (None, None));
+        let response = of(Some(dirs(100, 40)), Some(PartitionTrafficResponse::default()));
+        assert_eq!(response, (Some((100, 40)), Some(vec![])));
     }
 
     #[test]
     fn uses_fullest_usable_directory() {
         let results = [(100, 40), (-1, -1), (300, 20)].map(|(total, usable)| dirs(total, usable));
-        let results = results.into_iter().flat_map(|answer| answer.results).collect();
-        let answer = DescribeLogDirsResponse { results, ..Default::default() };
-        let report = report(&MetadataImage::default(), 1, Some(answer), None);
+        let results = results.into_iter().flat_map(|response| response.results).collect();
+        let response = DescribeLogDirsResponse { results, ..Default::default() };
+        let report = report(&MetadataImage::default(), 1, Some(response), None);
         assert_eq!(report.disk, Some((300, 20)));
     }
 

@@ -1,4 +1,4 @@
-//! [`Login`]: where one connection is in its login. No I/O; time is a parameter.
+//! [`SaslSession`]: where one connection is in its login. No I/O; time is a parameter.
 
 use protocol::ApiKey;
 use security::sasl::scram::{Credential, Hash};
@@ -10,14 +10,14 @@ const MIN_RENEWAL_INTERVAL_MS: u64 = 1000;
 const MAX_RENEWAL_MS: u64 = 30_000;
 
 #[derive(Debug, Default)]
-pub(crate) struct Login {
+pub(crate) struct SaslSession {
     phase: Phase,
     /// The mechanism of the first handshake.
     mechanism: Option<Mechanism>,
     /// The last authenticated identity.
     proved: Option<Proved>,
     /// When that session ends, and when the client last began to renew it, by the monotonic clock.
-    ends_ms: Option<u64>,
+    expires_at_ms: Option<u64>,
     renewed_ms: Option<u64>,
     /// Set while the login is based on possibly stale metadata.
     pub(crate) unconfirmed: Option<Box<Unconfirmed>>,
@@ -49,7 +49,7 @@ pub(crate) enum Route {
     Handshake,
     Message(Framing),
     /// A request other than SaslAuthenticate within an exchange.
-    Interrupts,
+    Unexpected,
     Close(&'static str),
     /// The login has failed before.
     Ended,
@@ -57,7 +57,7 @@ pub(crate) enum Route {
 
 /// The times that decide how long a session lasts.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Times {
+pub(crate) struct SessionTimes {
     pub(crate) now_ms: i64,
     pub(crate) monotonic_ms: u64,
     pub(crate) max_session_ms: Option<u64>,
@@ -65,13 +65,13 @@ pub(crate) struct Times {
 
 /// The answer to a message of a mechanism.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Answer {
+pub(crate) struct StepResponse {
     pub(crate) bytes: Vec<u8>,
     /// 0 if the session does not expire.
     pub(crate) lifetime_ms: u64,
 }
 
-impl Login {
+impl SaslSession {
     /// Returns the last authenticated identity. Its session may have expired.
     pub(crate) fn proved(&self) -> Option<&Proved> {
         self.proved.as_ref()
@@ -91,14 +91,14 @@ impl Login {
 
     /// Routes a frame. `api` and `version` are meaningless for a raw SASL message.
     pub(crate) fn route(&mut self, api: Option<ApiKey>, version: i16, monotonic_ms: u64) -> Route {
-        let may_renew = self.ends_ms.is_some()
+        let may_renew = self.expires_at_ms.is_some()
             && self.renewed_ms.is_none_or(|at| monotonic_ms >= at + MIN_RENEWAL_INTERVAL_MS);
         match (&self.phase, api) {
             (Phase::LoggedIn, Some(ApiKey::SaslHandshake)) if may_renew => {
                 self.renewed_ms = Some(monotonic_ms);
                 Route::Handshake
             }
-            (Phase::LoggedIn, _) if self.ends_ms.is_some_and(|end| monotonic_ms > end) => {
+            (Phase::LoggedIn, _) if self.expires_at_ms.is_some_and(|end| monotonic_ms > end) => {
                 Route::Close("the session has expired")
             }
             (Phase::LoggedIn, _) => Route::Dispatch,
@@ -122,7 +122,7 @@ impl Login {
             (Phase::Exchange(..), Some(ApiKey::SaslAuthenticate)) => {
                 Route::Message(Framing::Requests)
             }
-            (Phase::Exchange(..), _) => Route::Interrupts,
+            (Phase::Exchange(..), _) => Route::Unexpected,
             (Phase::Failed, _) => Route::Ended,
         }
     }
@@ -153,8 +153,8 @@ impl Login {
         &mut self,
         message: &[u8],
         accounts: &impl Accounts,
-        times: Times,
-    ) -> Result<Answer, Refusal> {
+        times: SessionTimes,
+    ) -> Result<StepResponse, Refusal> {
         let Phase::Exchange(exchange, framing) = std::mem::replace(&mut self.phase, Phase::Failed)
         else {
             return Err(Refusal::new("", "no exchange has begun"));
@@ -162,27 +162,32 @@ impl Login {
         match exchange.step(message, accounts)? {
             Step::Continue(exchange, bytes) => {
                 self.phase = Phase::Exchange(Box::new(exchange), framing);
-                Ok(Answer { bytes, lifetime_ms: 0 })
+                Ok(StepResponse { bytes, lifetime_ms: 0 })
             }
             Step::Complete(proved, bytes) => {
-                Ok(Answer { bytes, lifetime_ms: self.complete(proved, times)? })
+                Ok(StepResponse { bytes, lifetime_ms: self.complete(proved, times)? })
             }
         }
     }
 
-    fn complete(&mut self, proved: Proved, times: Times) -> Result<u64, Refusal> {
+    fn complete(&mut self, proved: Proved, times: SessionTimes) -> Result<u64, Refusal> {
         let new = &proved.principal;
-        if let Some(old) = self.proved.as_ref().map(|of| &of.principal).filter(|old| *old != new) {
-            let [from, to] = [old, new].map(|of| format!("{}.{}", of.kind(), of.name()));
+        if let Some(old) =
+            self.proved.as_ref().map(|identity| &identity.principal).filter(|old| *old != new)
+        {
+            let [from, to] =
+                [old, new].map(|identity| format!("{}.{}", identity.kind(), identity.name()));
             let message =
                 format!("Cannot change principals during re-authentication from {from}: {to}");
             return Err(
                 Refusal::new(new.name(), "the connection is another user's").saying(message)
             );
         }
-        let left = |end: i64| u64::try_from(end.saturating_sub(times.now_ms)).unwrap_or(0).max(1);
-        let lifetime_ms = proved.expires_ms.map(left).into_iter().chain(times.max_session_ms).min();
-        self.ends_ms = lifetime_ms.map(|ms| times.monotonic_ms.saturating_add(ms));
+        let remaining =
+            |end: i64| u64::try_from(end.saturating_sub(times.now_ms)).unwrap_or(0).max(1);
+        let lifetime_ms =
+            proved.expires_ms.map(remaining).into_iter().chain(times.max_session_ms).min();
+        self.expires_at_ms = lifetime_ms.map(|ms| times.monotonic_ms.saturating_add(ms));
         (self.phase, self.proved) = (Phase::LoggedIn, Some(proved));
         Ok(lifetime_ms.unwrap_or(0))
     }

@@ -11,7 +11,7 @@ use super::StartError;
 pub(super) struct Listed<'a> {
     pub(super) path: &'a Path,
     /// The directory that was open there last.
-    pub(super) known: Option<Uuid>,
+    pub(super) recorded_id: Option<Uuid>,
     /// Earlier directories at this path that replicas still refer to.
     pub(super) replaced: Vec<Uuid>,
     /// The one that is there now, if it could be opened.
@@ -21,14 +21,16 @@ pub(super) struct Listed<'a> {
 /// Allows a directory at a new path only if its old path is no longer listed or the two were
 /// swapped.
 pub(super) fn reject_copies(listed: &[Listed<'_>]) -> Result<(), StartError> {
-    let was_in_use = |id: Uuid| listed.iter().any(|any| any.known == Some(id));
-    for moved in listed.iter().filter(|at| at.found.is_some() && at.found != at.known) {
-        let claims_it = |other: &&Listed<'_>| {
+    let was_in_use = |id: Uuid| listed.iter().any(|any| any.recorded_id == Some(id));
+    for moved in listed.iter().filter(|at| at.found.is_some() && at.found != at.recorded_id) {
+        let claims_id = |other: &&Listed<'_>| {
             let has_swapped = other.found.is_some_and(was_in_use);
             let was_there = moved.found.is_some_and(|id| other.replaced.contains(&id));
-            other.found == moved.found || was_there || (other.known == moved.found && !has_swapped)
+            other.found == moved.found
+                || was_there
+                || (other.recorded_id == moved.found && !has_swapped)
         };
-        if let Some(other) = listed.iter().filter(|other| other.path != moved.path).find(claims_it)
+        if let Some(other) = listed.iter().filter(|other| other.path != moved.path).find(claims_id)
         {
             let (moved, other) = (moved.path.display(), other.path.display());
             return Err(StartError::Failed(format!(
@@ -47,9 +49,9 @@ mod tests {
     /// Takes each path's previous and current id, with 0 for none.
     fn starts(ids: &[(u8, u8)]) -> bool {
         let id = |id: u8| (id > 0).then_some(Uuid([id; 16]));
-        let listed = ["/b", "/c"].iter().zip(ids).map(|(path, (known, found))| Listed {
+        let listed = ["/b", "/c"].iter().zip(ids).map(|(path, (recorded_id, found))| Listed {
             path: Path::new(path),
-            known: id(*known),
+            recorded_id: id(*recorded_id),
             replaced: Vec::new(),
             found: id(*found),
         });

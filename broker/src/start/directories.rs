@@ -10,10 +10,12 @@ use tokio_util::sync::CancellationToken;
 
 use super::StartError;
 use super::copies::{Listed, reject_copies};
-use super::folder::take_dir;
+use super::data_dir::lock_dir;
 use crate::config::{Configs, list_items};
 use crate::entropy::SystemEntropy;
-use crate::partition::{ClosedDirectory, Directories, Directory, LogDirGate, Notes, Probe};
+use crate::partition::{
+    Directories, Directory, LogDirGate, OfflineDirectory, PlacementFile, Probe,
+};
 
 /// Free space required before a full directory accepts writes again.
 const SPACE_BYTES: u64 = 8 << 20;
@@ -22,7 +24,7 @@ const SPACE_FILE: &str = "room.trial";
 
 /// Returns the additional log directories. A list without the data directory was meant for another
 /// broker and is ignored.
-pub(super) fn further(configs: &Configs, data_dir: &Path) -> Vec<PathBuf> {
+pub(super) fn additional(configs: &Configs, data_dir: &Path) -> Vec<PathBuf> {
     let Some(key) = ["log.dirs", "log.dir"].into_iter().find(|key| configs.is_static(key)) else {
         return Vec::new();
     };
@@ -32,7 +34,7 @@ pub(super) fn further(configs: &Configs, data_dir: &Path) -> Vec<PathBuf> {
         // the path.
         let path = absolute(item).unwrap_or_else(|_| PathBuf::from(item));
         let path: PathBuf = path.components().collect();
-        if !all.iter().any(|known| is_same(known, &path)) {
+        if !all.iter().any(|other| is_same(other, &path)) {
             all.push(path);
         }
     }
@@ -69,38 +71,43 @@ impl Opener<'_> {
         paths: &[PathBuf],
     ) -> Result<Directories, StartError> {
         let dir = first.log_dir.path().to_owned();
-        let mut notes = Notes::read(self.metadata_disk, &dir)?;
-        if notes.is_none() && !paths.is_empty() {
-            notes = Some(Notes::new(self.metadata_disk, &dir));
+        let mut placement_file = PlacementFile::read(self.metadata_disk, &dir)?;
+        if placement_file.is_none() && !paths.is_empty() {
+            placement_file = Some(PlacementFile::new(self.metadata_disk, &dir));
         }
-        let (mut further, mut closed, mut listed) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut additional, mut closed, mut listed) = (Vec::new(), Vec::new(), Vec::new());
         for path in paths {
             let name = path.display().to_string();
-            let known = notes.as_ref().and_then(|notes| notes.id_of(&name));
-            let opened = self.open_one(path, known.is_some(), &first.log_dir, first_gate);
+            let recorded_id =
+                placement_file.as_ref().and_then(|placement_file| placement_file.id_at(&name));
+            let opened = self.open_one(path, recorded_id.is_some(), &first.log_dir, first_gate);
             let found = opened.as_ref().ok().map(|directory| directory.id);
-            let replaced = notes.as_ref().map(|notes| notes.replaced_at(&name)).unwrap_or_default();
-            listed.push(Listed { path, known, replaced, found });
+            let replaced = placement_file
+                .as_ref()
+                .map(|placement_file| placement_file.replaced_at(&name))
+                .unwrap_or_default();
+            listed.push(Listed { path, recorded_id, replaced, found });
             match opened {
-                Ok(directory) => further.push(directory),
-                Err(Unopened::Refused(error)) => return Err(error),
-                Err(Unopened::Offline(why)) => {
+                Ok(directory) => additional.push(directory),
+                Err(OpenFailure::Fatal(error)) => return Err(error),
+                Err(OpenFailure::Offline(reason)) => {
                     tracing::error!(
-                        "the log directory {name} cannot be used, and its replicas are offline until it is available at startup: {why}"
+                        "the log directory {name} cannot be used, and its replicas are offline until it is available at startup: {reason}"
                     );
-                    closed.push(ClosedDirectory { name, id: known });
+                    closed.push(OfflineDirectory { name, id: recorded_id });
                 }
             }
         }
         reject_copies(&listed)?;
-        if let Some(notes) = &mut notes {
-            let opened =
-                further.iter().map(|directory| notes.opened(directory.id, &directory.name));
+        if let Some(placement_file) = &mut placement_file {
+            let opened = additional
+                .iter()
+                .map(|directory| placement_file.opened(directory.id, &directory.name));
             if opened.fold(false, |any, changed| any | changed) {
-                notes.write()?;
+                placement_file.write()?;
             }
         }
-        Ok(Directories::new(first, further, closed, notes))
+        Ok(Directories::new(first, additional, closed, placement_file))
     }
 
     fn open_one(
@@ -109,38 +116,38 @@ impl Opener<'_> {
         is_known: bool,
         first: &LogDir,
         first_gate: &LogDirGate,
-    ) -> Result<Directory, Unopened> {
+    ) -> Result<Directory, OpenFailure> {
         if is_known && !self.disk.exists(path).unwrap_or(false) {
             // Recreating it would refill replicas whose disk may merely be unmounted.
-            let why = "it does not exist; if its disk is lost, create an empty directory";
-            return Err(Unopened::Offline(why.to_owned()));
+            let reason = "it does not exist; if its disk is lost, create an empty directory";
+            return Err(OpenFailure::Offline(reason.to_owned()));
         }
         // Earlier releases ignored the list, so it may name an unrelated directory, which is left
         // untouched.
-        let refused = |error: StartError| match is_known {
-            true => Unopened::Refused(error),
-            false => Unopened::Offline(error.to_string()),
+        let fatal_if_known = |error: StartError| match is_known {
+            true => OpenFailure::Fatal(error),
+            false => OpenFailure::Offline(error.to_string()),
         };
         let failed = |error| match error {
-            IdentityError::Disk(error) => Unopened::Offline(error.to_string()),
-            other => refused(other.into()),
+            IdentityError::Disk(error) => OpenFailure::Offline(error.to_string()),
+            other => fatal_if_known(other.into()),
         };
         self.identity.check_further(&**self.disk, path).map_err(failed)?;
-        let is_foreign = holds_other_files(&**self.disk, path);
-        if !is_known && is_foreign.map_err(|error| Unopened::Offline(error.to_string()))? {
-            let why = "it has files but no meta.properties: use an empty directory";
-            return Err(Unopened::Offline(why.to_owned()));
+        let is_foreign = has_foreign_files(&**self.disk, path);
+        if !is_known && is_foreign.map_err(|error| OpenFailure::Offline(error.to_string()))? {
+            let reason = "it has files but no meta.properties: use an empty directory";
+            return Err(OpenFailure::Offline(reason.to_owned()));
         }
-        let log_dir = take_dir(self.disk, path, self.stop).map_err(|error| match error {
-            LogDirError::Locked { .. } => refused(error.into()),
-            other => Unopened::Offline(other.to_string()),
+        let log_dir = lock_dir(self.disk, path, self.stop).map_err(|error| match error {
+            LogDirError::Locked { .. } => fatal_if_known(error.into()),
+            other => OpenFailure::Offline(other.to_string()),
         })?;
         let identity = self.identity.establish_further(&**self.disk, path, &mut SystemEntropy);
         let identity = identity.map_err(failed)?;
-        let gate = first_gate.beside();
-        let closing = Arc::clone(&gate);
-        let flusher = Flusher::start(Box::new(move |error| closing.refused(error)));
-        let flusher = flusher.map_err(|error| Unopened::Refused(StartError::Thread(error)))?;
+        let gate = first_gate.sibling();
+        let failure_gate = Arc::clone(&gate);
+        let flusher = Flusher::start(Box::new(move |error| failure_gate.report_error(error)));
+        let flusher = flusher.map_err(|error| OpenFailure::Fatal(StartError::Thread(error)))?;
         let log_dir = Arc::new(log_dir.sharing_memory_with(first));
         let name = path.display().to_string();
         Ok(Directory::new(identity.directory_id, name, log_dir, (Arc::new(flusher), gate)))
@@ -148,23 +155,23 @@ impl Opener<'_> {
 }
 
 /// Returns whether a new log directory has foreign content, which could be mistaken for partitions.
-fn holds_other_files(disk: &dyn Disk, dir: &Path) -> Result<bool, DiskError> {
+fn has_foreign_files(disk: &dyn Disk, dir: &Path) -> Result<bool, DiskError> {
     if !disk.exists(dir)? || disk.exists(&dir.join("meta.properties"))? {
         return Ok(false);
     }
     // Allow leftovers from an interrupted first start or a new file system.
     let is_expected = |name: &String| {
-        let begins = [".", "lost+found", "meta.properties", "folder-mark"];
-        begins.iter().any(|begin| name.starts_with(begin))
+        let prefixes = [".", "lost+found", "meta.properties", "folder-mark"];
+        prefixes.iter().any(|prefix| name.starts_with(prefix))
     };
     Ok(!disk.list(dir)?.iter().all(is_expected))
 }
 
-enum Unopened {
+enum OpenFailure {
     /// The broker can start without it.
     Offline(String),
     /// It has another owner, so the configuration is wrong.
-    Refused(StartError),
+    Fatal(StartError),
 }
 
 /// Returns a probe for free space in a full directory.
@@ -177,12 +184,12 @@ pub(super) fn probe(disk: &Arc<dyn Disk>, dir: &Path) -> Probe {
 /// unknown.
 pub(super) fn clean_epoch(directories: &Directories) -> i64 {
     let Some(epoch) = directories.first().log_dir.clean_shutdown_epoch() else { return -1 };
-    let is_whole = |log_dir: &LogDir| {
+    let is_clean = |log_dir: &LogDir| {
         let is_empty = || log_dir.partitions().is_ok_and(|partitions| partitions.is_empty());
         log_dir.clean_shutdown_epoch() == Some(epoch) || is_empty()
     };
-    let are_whole = directories.open().iter().all(|directory| is_whole(&directory.log_dir));
-    if are_whole { epoch } else { -1 }
+    let all_clean = directories.open().iter().all(|directory| is_clean(&directory.log_dir));
+    if all_clean { epoch } else { -1 }
 }
 
 #[cfg(test)]
@@ -195,7 +202,7 @@ mod tests {
     #[test]
     fn rejects_new_log_directory_with_foreign_files() {
         let root = tempfile::tempdir().unwrap();
-        let holds = |dir: &Path| holds_other_files(&storage::disk::OsDisk, dir).unwrap();
+        let holds = |dir: &Path| has_foreign_files(&storage::disk::OsDisk, dir).unwrap();
         assert!(!holds(&root.path().join("missing")));
         for name in ["lost+found", ".lock", "folder-mark"] {
             std::fs::create_dir(root.path().join(name)).unwrap();
@@ -216,7 +223,7 @@ mod tests {
         let read = |key: &str, dirs: &[&Path]| {
             let dirs: Vec<_> = dirs.iter().map(|dir| dir.display().to_string()).collect();
             let properties = BTreeMap::from([(key.to_owned(), dirs.join(", "))]);
-            further(&Configs::new(0, &properties).unwrap(), &data)
+            additional(&Configs::new(0, &properties).unwrap(), &data)
         };
         for key in ["log.dirs", "log.dir"] {
             assert_eq!(read(key, &[&other, &data, &other]), from_ref(&other));
@@ -225,6 +232,6 @@ mod tests {
             assert_eq!(read(key, &[&other]), <[PathBuf; 0]>::default());
             assert_eq!(read(key, &[&data]), <[PathBuf; 0]>::default());
         }
-        assert!(further(&Configs::new(0, &BTreeMap::new()).unwrap(), &data).is_empty());
+        assert!(additional(&Configs::new(0, &BTreeMap::new()).unwrap(), &data).is_empty());
     }
 }

@@ -8,7 +8,7 @@ use storage::{DiskError, LogDirError};
 
 use crate::config::PropertiesError;
 use crate::listener::{self, ListenError};
-use crate::partition::NotesError;
+use crate::partition::PlacementFileError;
 use crate::roles::RolesError;
 use crate::voters::VotersError;
 
@@ -53,7 +53,7 @@ pub enum StartError {
 
 /// An attempt to bootstrap in directories used by another cluster.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum FoundingError {
+pub(super) enum BootstrapError {
     /// The data directory has records without metadata.
     #[error(
         "{} has records of a cluster, but neither its metadata nor a meta.properties that \
@@ -71,17 +71,17 @@ pub(super) enum FoundingError {
     WithoutMetadata(PathBuf),
 }
 
-impl From<FoundingError> for StartError {
-    fn from(error: FoundingError) -> Self {
+impl From<BootstrapError> for StartError {
+    fn from(error: BootstrapError) -> Self {
         Self::Failed(error.to_string())
     }
 }
 
-impl From<NotesError> for StartError {
-    fn from(error: NotesError) -> Self {
+impl From<PlacementFileError> for StartError {
+    fn from(error: PlacementFileError) -> Self {
         match error {
-            NotesError::Disk(error) => Self::Disk(error),
-            NotesError::Malformed { .. } => Self::Failed(error.to_string()),
+            PlacementFileError::Disk(error) => Self::Disk(error),
+            PlacementFileError::Malformed { .. } => Self::Failed(error.to_string()),
         }
     }
 }

@@ -12,7 +12,7 @@ use tokio_util::task::TaskTracker;
 
 use super::StartError;
 use crate::cluster::features;
-use crate::cluster::metadata::NewestImage;
+use crate::cluster::metadata::LatestImage;
 use crate::context::Broker;
 
 /// How long a failed broker waits to hand over, allowing for a controller failover.
@@ -26,7 +26,7 @@ pub struct BrokerHandle {
     pub(crate) broker: Arc<Broker>,
     pub(crate) addr: SocketAddr,
     pub(crate) admin_addr: Option<SocketAddr>,
-    pub(crate) leaving: CancellationToken,
+    pub(crate) controlled_shutdown: CancellationToken,
     pub(crate) shutdown: CancellationToken,
     pub(crate) tasks: TaskTracker,
     pub(crate) threads: Threads,
@@ -36,7 +36,7 @@ pub struct BrokerHandle {
 /// Threads to join on shutdown.
 #[derive(Debug)]
 pub(crate) struct Threads {
-    pub(crate) newest: Arc<NewestImage>,
+    pub(crate) latest_image: Arc<LatestImage>,
     pub(crate) metadata: JoinHandle<()>,
 }
 
@@ -68,7 +68,7 @@ impl BrokerHandle {
     pub async fn ready(&self) -> Result<(), StartError> {
         tokio::select! {
             () = self.broker.lifecycle.serving() => Ok(()),
-            why = self.failed() => Err(StartError::Failed(why)),
+            reason = self.failed() => Err(StartError::Failed(reason)),
         }
     }
 
@@ -104,10 +104,10 @@ impl BrokerHandle {
         let broker = &self.broker;
         let id = broker.cluster.node_id;
         if broker.partitions.directories().first().has_failed() {
-            let told = broker.image.wait_for(|image| {
+            let reported = broker.image.wait_for(|image| {
                 image.broker(id).is_none_or(|broker| broker.log_dir_offline || broker.fenced)
             });
-            tokio::time::timeout(GIVE_UP_TIMEOUT, told).await.ok();
+            tokio::time::timeout(GIVE_UP_TIMEOUT, reported).await.ok();
         }
         broker.cluster.quorum.resign();
         // Joining the threads would wait for the disk. The process is about to exit anyway.
@@ -120,9 +120,9 @@ impl BrokerHandle {
     /// # Errors
     /// If a log cannot be closed. The next start recovers it.
     pub async fn shutdown(self) -> Result<(), DiskError> {
-        self.leaving.cancel();
+        self.controlled_shutdown.cancel();
         if self.failure.borrow().is_none() {
-            self.broker.lifecycle.left().await;
+            self.broker.lifecycle.wait_for_controlled_shutdown().await;
         }
         self.broker.cluster.quorum.resign();
         self.close().await
@@ -137,7 +137,7 @@ impl BrokerHandle {
         let broker = self.broker;
         let threads = self.threads;
         let ended = tokio::task::spawn_blocking(move || {
-            end_threads(&broker, threads);
+            join_threads(&broker, threads);
             broker.partitions.release_dirs();
         });
         ended.await.ok();
@@ -156,7 +156,7 @@ impl BrokerHandle {
         let broker = self.broker;
         let threads = self.threads;
         let closed = tokio::task::spawn_blocking(move || {
-            end_threads(&broker, threads);
+            join_threads(&broker, threads);
             let closed = broker.partitions.close(broker.cluster.broker_epoch.load());
             // A lingering connection may keep the broker alive, so release its directories now.
             broker.partitions.release_dirs();
@@ -167,9 +167,9 @@ impl BrokerHandle {
     }
 }
 
-fn end_threads(broker: &Broker, threads: Threads) {
+fn join_threads(broker: &Broker, threads: Threads) {
     broker.cluster.quorum.stop();
-    threads.newest.stop();
+    threads.latest_image.stop();
     if threads.metadata.join().is_err() {
         tracing::error!("the metadata thread has panicked");
     }

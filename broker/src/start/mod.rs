@@ -6,9 +6,9 @@
 //! the remaining steps.
 
 mod copies;
+mod data_dir;
 mod directories;
 mod error;
-mod folder;
 mod handle;
 mod open;
 mod settings;
@@ -20,24 +20,24 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::admin::{self, Readiness};
+use crate::authentication::{self, SaslSettings};
 use crate::authorization;
 use crate::broker_config::BrokerConfig;
-use crate::cluster::founding::Beginning;
 use crate::cluster::isr::IsrToController;
-use crate::cluster::{bootstrap, duties, watchdog};
+use crate::cluster::startup_mode::StartupMode;
+use crate::cluster::{bootstrap, periodic, watchdog};
 use crate::compaction;
 use crate::config::{Configs, PropertiesError};
 use crate::context::Broker;
 use crate::descriptors;
 use crate::housekeeping::{self, Maintenance};
 use crate::listener;
-use crate::login::{self, Logins};
 use crate::metrics::Metrics;
 use crate::replication::{Replication, ReplicationSettings};
 use crate::roles::Roles;
 use crate::voters::StaticVoters;
 use open::Parts;
-use settings::{check_links, limits, peer_settings, show_arguments};
+use settings::{check_links, expose_arguments, limits, peer_settings};
 
 pub use error::StartError;
 pub use handle::BrokerHandle;
@@ -61,25 +61,25 @@ impl Broker {
     ) -> Result<BrokerHandle, StartError> {
         let descriptors = descriptors::raise_limit();
         let mut configs = Configs::new(config.node_id, &config.properties)?;
-        let roles = Roles::of(&configs);
-        let voters = StaticVoters::of(&configs)?;
+        let roles = Roles::from_configs(&configs);
+        let voters = StaticVoters::from_configs(&configs)?;
         let (listeners, sockets) = listener::open(&config, roles, &voters).await?;
         let (addr, listeners) = (listeners.primary().addr, Arc::new(listeners));
-        let logins = Logins::of(&configs, &listeners)?;
-        let mut further = Vec::new();
+        let sasl = SaslSettings::from_configs(&configs, &listeners)?;
+        let mut additional = Vec::new();
         if roles.broker {
-            further = directories::further(&configs, &config.data_dir);
+            additional = directories::additional(&configs, &config.data_dir);
         }
-        show_arguments(&mut configs, &config, &further, &listeners);
+        expose_arguments(&mut configs, &config, &additional, &listeners);
 
         let (shutdown, tasks) = (CancellationToken::new(), TaskTracker::new());
         let readiness = Arc::new(Readiness::default());
         let metrics = Arc::new(Metrics::new());
         let mut admin_addr = None;
-        if let Some(wanted) = config.admin_listen {
-            let access = crate::safety::Access::of(listeners.primary(), wanted)
+        if let Some(address) = config.admin_listen {
+            let access = crate::safety::Access::for_request(listeners.primary(), address)
                 .map_err(|error| PropertiesError(vec![format!("the admin port: {error}")]))?;
-            let admin = listener::bind(wanted).await?;
+            let admin = listener::bind(address).await?;
             admin_addr = admin.local_addr().ok();
             tasks.spawn(admin::serve(
                 admin,
@@ -94,7 +94,7 @@ impl Broker {
         let (failed, failure) = watch::channel(None);
         let background = (tasks.clone(), shutdown.clone());
         let mut servers = bootstrap::servers(&configs)?;
-        if bootstrap::are_only_this_node(&servers, &listeners) {
+        if bootstrap::lists_only_this_node(&servers, &listeners) {
             if !servers.is_empty() {
                 tracing::warn!(
                     "controller.quorum.bootstrap.servers lists only this node, so it bootstraps \
@@ -105,17 +105,17 @@ impl Broker {
             servers.clear();
         }
         roles.check(config.node_id, &voters, !servers.is_empty())?;
-        check_links(&listeners, roles, voters.is_only(config.node_id) && servers.is_empty())?;
+        check_links(&listeners, roles, voters.is_sole_voter(config.node_id) && servers.is_empty())?;
         let settings = peer_settings(&configs, config.node_id, &listeners.to_controllers);
-        let beginning =
-            Beginning::of(&config, &configs, &voters, &servers, settings.clone()).await?;
+        let startup_mode =
+            StartupMode::detect(&config, &configs, &voters, &servers, settings.clone()).await?;
         let parts = Parts {
             roles,
-            logins,
-            beginning,
+            sasl,
+            startup_mode,
             voters,
             servers: servers.clone(),
-            further,
+            additional,
             config,
             configs: Arc::new(configs),
             listeners,
@@ -145,29 +145,42 @@ impl Broker {
             &limits,
             (&tasks, &shutdown),
         );
-        let leaving = CancellationToken::new();
+        let controlled_shutdown = CancellationToken::new();
         if roles.broker {
-            tasks.spawn(Arc::clone(&broker.lifecycle).run(leaving.clone(), shutdown.clone()));
+            tasks.spawn(
+                Arc::clone(&broker.lifecycle).run(controlled_shutdown.clone(), shutdown.clone()),
+            );
             replication(&broker).start(&tasks, &shutdown);
         } else {
-            broker.lifecycle.begin_as_controller();
+            broker.lifecycle.start_as_controller();
         }
         if !servers.is_empty() {
-            let search = bootstrap::Search {
+            let discovery = bootstrap::Discovery {
                 servers,
                 settings,
                 quorum: broker.cluster.quorum.clone(),
                 peers: Arc::clone(&broker.cluster.controllers),
             };
-            tasks.spawn(search.run(shutdown.clone()));
+            tasks.spawn(discovery.run(shutdown.clone()));
         }
         tasks.spawn(watchdog::run(Arc::clone(&broker.cluster), shutdown.clone()));
-        tasks.spawn(duties::run(Arc::clone(&broker.cluster), shutdown.clone()));
-        tasks.spawn(login::duties::run(Arc::clone(&broker.authenticator), shutdown.clone()));
+        tasks.spawn(periodic::run(Arc::clone(&broker.cluster), shutdown.clone()));
+        tasks.spawn(authentication::periodic::run(
+            Arc::clone(&broker.authenticator),
+            shutdown.clone(),
+        ));
         tasks.spawn(serve_when_ready(Arc::clone(&broker), readiness, shutdown.clone()));
-        let handle =
-            BrokerHandle { broker, addr, admin_addr, leaving, shutdown, tasks, threads, failure };
-        if beginning == Beginning::FoundsAlone {
+        let handle = BrokerHandle {
+            broker,
+            addr,
+            admin_addr,
+            controlled_shutdown,
+            shutdown,
+            tasks,
+            threads,
+            failure,
+        };
+        if startup_mode == StartupMode::BootstrapStandalone {
             // Readiness does not depend on any other node.
             handle.ready().await?;
         }
@@ -184,7 +197,7 @@ fn replication(broker: &Arc<Broker>) -> Replication {
         clock: Arc::clone(&broker.clock),
         epoch: Arc::clone(&broker.cluster.broker_epoch),
         configs: Arc::clone(&broker.configs),
-        settings: ReplicationSettings::of(&broker.configs),
+        settings: ReplicationSettings::from_configs(&broker.configs),
         changes: Arc::new(IsrToController(Arc::clone(&broker.cluster))),
     }
 }
@@ -199,7 +212,7 @@ async fn serve_when_ready(
         () = broker.lifecycle.serving() => {}
         () = shutdown.cancelled() => return,
     }
-    let has_sasl = broker.authenticator.logins.are_used();
+    let has_sasl = broker.authenticator.sasl.is_enabled();
     let caught_up = authorization::catch_up(
         &broker.authorization,
         &broker.cluster,
@@ -210,11 +223,11 @@ async fn serve_when_ready(
     if !broker.cluster.roles.broker {
         // A dedicated controller has no logs or groups, and is ready once it knows the leader.
         shutdown.run_until_cancelled(broker.cluster.quorum.wait_for_leader()).await;
-        return readiness.recovered(&broker);
+        return readiness.mark_recovered(&broker);
     }
     broker.groups.start();
     broker.transactions.start();
-    readiness.recovered(&broker);
+    readiness.mark_recovered(&broker);
     let logs = Arc::new(Maintenance {
         partitions: Arc::clone(&broker.partitions),
         configs: Arc::clone(&broker.configs),

@@ -13,20 +13,21 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::StartError;
+use super::data_dir::{lock_dir, reserve};
 use super::directories::{self, Opener};
-use super::error::FoundingError;
-use super::folder::{reserve, take_dir};
+use super::error::BootstrapError;
 use super::handle::Threads;
 use super::settings::{controller_settings, millis, peer_settings, quorum_timing};
+use crate::authentication::{Authenticator, SaslSettings};
 use crate::authorization::Authorization;
 use crate::broker_config::BrokerConfig;
 use crate::broker_epoch::BrokerEpoch;
 use crate::clock::{Clock, SystemClock};
-use crate::cluster::founding::Beginning;
 use crate::cluster::lifecycle::Registration;
 use crate::cluster::messages::Messenger;
-use crate::cluster::metadata::{MetadataApplier, NewestImage};
+use crate::cluster::metadata::{LatestImage, MetadataApplier};
 use crate::cluster::quorum_thread::QuorumThread;
+use crate::cluster::startup_mode::StartupMode;
 use crate::cluster::{Cluster, ControllerHandle, Lifecycle, QuorumHandle};
 use crate::config::{Configs, TableSchema};
 use crate::context::Broker;
@@ -37,16 +38,15 @@ use crate::group::GroupCoordinator;
 use crate::image_cell::ImageCell;
 use crate::internal_topics::log::CoordinatorLog;
 use crate::listener::Listeners;
-use crate::login::{Authenticator, Logins};
 use crate::metrics::Metrics;
 use crate::partition::{Directories, Directory, LogDirGate, Partitions, Probe};
 use crate::peers::Peers;
 use crate::producer_ids::ProducerIds;
 use crate::quotas::Usage;
-use crate::replication::reads_near;
+use crate::replication::fetch_from_follower;
 use crate::roles::{Roles, RolesError};
 use crate::safety::Safety;
-use crate::transactions::{OtherNodes, TransactionCoordinator};
+use crate::transactions::{ClusterClient, TransactionCoordinator};
 use crate::voters::StaticVoters;
 
 /// Inputs to the blocking part of startup.
@@ -54,11 +54,11 @@ pub(super) struct Parts {
     pub(super) config: BrokerConfig,
     pub(super) configs: Arc<Configs>,
     pub(super) roles: Roles,
-    pub(super) logins: Logins,
-    pub(super) beginning: Beginning,
+    pub(super) sasl: SaslSettings,
+    pub(super) startup_mode: StartupMode,
     pub(super) voters: StaticVoters,
     /// The additional log directories.
-    pub(super) further: Vec<PathBuf>,
+    pub(super) additional: Vec<PathBuf>,
     pub(super) servers: Vec<(String, u16)>,
     pub(super) listeners: Arc<Listeners>,
     pub(super) metrics: Arc<Metrics>,
@@ -79,7 +79,7 @@ impl Parts {
             Arc::new(BoundedDisk::new(Arc::new(OsDisk), descriptors::log_files(self.descriptors)));
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
         let dir = self.config.data_dir.clone();
-        let log_dir = Arc::new(take_dir(&disk, &dir, &self.stop)?);
+        let log_dir = Arc::new(lock_dir(&disk, &dir, &self.stop)?);
         let identity = self.identity(&*disk, &log_dir)?;
         let gate = LogDirGate::new(Arc::clone(&self.failed));
         let reserve = reserve(&disk, &dir, &gate);
@@ -98,24 +98,24 @@ impl Parts {
             Arc::clone(&clock),
             Arc::clone(&self.metrics),
         ));
-        let following = Arc::clone(&partitions).follow_directories(shutdown.clone());
-        tasks.spawn_on(following, &self.runtime);
+        let watching = Arc::clone(&partitions).watch_directories(shutdown.clone());
+        tasks.spawn_on(watching, &self.runtime);
         tasks.spawn_on(Arc::clone(&partitions).run_moves(shutdown.clone()), &self.runtime);
-        let peers_by = |security| {
+        let peers_with = |security| {
             Arc::new(Peers::new(peer_settings(&self.configs, self.config.node_id, security)))
         };
-        let peers = peers_by(&self.listeners.to_brokers);
+        let peers = peers_with(&self.listeners.to_brokers);
         let controllers = match self.listeners.controller_name() {
-            Some(_) => peers_by(&self.listeners.to_controllers),
+            Some(_) => peers_with(&self.listeners.to_controllers),
             None => Arc::clone(&peers),
         };
         controllers.set_configured(self.voters.addresses().iter().cloned());
-        let newest = Arc::new(NewestImage::default());
+        let latest_image = Arc::new(LatestImage::default());
         let image = Arc::new(ImageCell::default());
-        let quorum = self.quorum(&identity, metadata_disk, &clock, &controllers, &newest)?;
+        let quorum = self.quorum(&identity, metadata_disk, &clock, &controllers, &latest_image)?;
         let applier = MetadataApplier {
             node_id: self.config.node_id,
-            newest: Arc::clone(&newest),
+            latest_image: Arc::clone(&latest_image),
             partitions: Arc::clone(&partitions),
             peers: Arc::clone(&peers),
             controllers: Arc::clone(&controllers),
@@ -142,10 +142,11 @@ impl Parts {
                 broker_epoch: BrokerEpoch::unregistered(),
                 loopback: Weak::<Broker>::clone(broker),
             });
-            let lifecycle = self.lifecycle(&identity, &newest, &cluster, &partitions, previous);
+            let lifecycle =
+                self.lifecycle(&identity, &latest_image, &cluster, &partitions, previous);
             self.assemble(cluster, partitions, Arc::new(lifecycle))
         });
-        Ok((broker, Threads { newest, metadata }))
+        Ok((broker, Threads { latest_image, metadata }))
     }
 
     /// Creates the services that depend on the cluster and the partitions.
@@ -155,19 +156,21 @@ impl Parts {
         partitions: Arc<Partitions>,
         lifecycle: Arc<Lifecycle>,
     ) -> Broker {
-        let Self { configs, listeners, logins, metrics, background, .. } = self;
+        let Self { configs, listeners, sasl, metrics, background, .. } = self;
         let (image, clock) = (Arc::clone(&cluster.image), Arc::clone(&cluster.clock));
-        let authorization = Arc::new(Authorization::of(&configs, Arc::clone(&image)));
+        let authorization = Arc::new(Authorization::from_configs(&configs, Arc::clone(&image)));
         let authenticator = Arc::new(Authenticator {
-            logins,
+            sasl,
             cluster: Arc::clone(&cluster),
             authorization: Arc::clone(&authorization),
             lifecycle: Arc::clone(&lifecycle),
             metrics: Arc::clone(&metrics),
         });
         let producer_ids = Arc::new(ProducerIds::default());
-        let others =
-            OtherNodes { cluster: Arc::clone(&cluster), producer_ids: Arc::clone(&producer_ids) };
+        let client = ClusterClient {
+            cluster: Arc::clone(&cluster),
+            producer_ids: Arc::clone(&producer_ids),
+        };
         Broker {
             groups: GroupCoordinator::new(
                 cluster.node_id,
@@ -184,7 +187,7 @@ impl Parts {
                 Arc::clone(&partitions) as Arc<dyn CoordinatorLog>,
                 Arc::clone(&clock),
                 (Arc::clone(&image), Arc::clone(&metrics)),
-                Box::new(others),
+                Box::new(client),
                 background,
             ),
             usage: Arc::new(Usage::new(
@@ -201,7 +204,7 @@ impl Parts {
                 authenticator: Arc::clone(&authenticator),
             }),
             sessions: Sessions::default(),
-            reads_near: reads_near(&configs, &image.load()),
+            fetch_from_follower: fetch_from_follower(&configs, &image.load()),
             cluster,
             configs,
             authorization,
@@ -217,23 +220,23 @@ impl Parts {
     }
 
     fn identity(&self, disk: &dyn Disk, log_dir: &LogDir) -> Result<Identity, StartError> {
-        let (config, wanted) = (&self.config, self.config.cluster_id.as_deref());
+        let (config, configured_id) = (&self.config, self.config.cluster_id.as_deref());
         let fresh = !Identity::exists(disk, &config.data_dir)?;
-        let alone = self.beginning == Beginning::FoundsAlone;
-        if fresh && wanted.is_none() && !alone {
+        let standalone = self.startup_mode == StartupMode::BootstrapStandalone;
+        if fresh && configured_id.is_none() && !standalone {
             return Err(StartError::ClusterId(SystemEntropy.uuid().to_string()));
         }
-        if fresh && alone && log_dir.folders()?.iter().any(|folder| folder.topic_id.is_some()) {
-            return Err(FoundingError::NotEmpty(config.data_dir.clone()).into());
+        if fresh && standalone && log_dir.folders()?.iter().any(|dir| dir.topic_id.is_some()) {
+            return Err(BootstrapError::NotEmpty(config.data_dir.clone()).into());
         }
-        for dir in self.further.iter().filter(|_| fresh && alone) {
+        for dir in self.additional.iter().filter(|_| fresh && standalone) {
             // An unreadable directory is reported as offline later.
             if Identity::exists(disk, dir).unwrap_or(false) {
-                return Err(FoundingError::WithoutMetadata(dir.clone()).into());
+                return Err(BootstrapError::WithoutMetadata(dir.clone()).into());
             }
         }
         let id = config.node_id;
-        Ok(Identity::establish(disk, &config.data_dir, id, wanted, &mut SystemEntropy)?)
+        Ok(Identity::establish(disk, &config.data_dir, id, configured_id, &mut SystemEntropy)?)
     }
 
     /// All log directories; the first one is open.
@@ -247,12 +250,12 @@ impl Parts {
         let flusher = Arc::new(self.flusher(&gate)?);
         let data_dir = &self.config.data_dir;
         // Tools compare it with the absolute paths of the others.
-        let shown = std::path::absolute(data_dir).ok().filter(|_| !self.further.is_empty());
-        let name = shown.as_ref().unwrap_or(data_dir).display().to_string();
+        let absolute = std::path::absolute(data_dir).ok().filter(|_| !self.additional.is_empty());
+        let name = absolute.as_ref().unwrap_or(data_dir).display().to_string();
         let disks = (flusher, Arc::clone(&gate));
         let first = Directory::new(identity.directory_id, name, log_dir, disks);
         let opener = Opener { disk, metadata_disk, identity, stop: &self.stop };
-        opener.open(first, &gate, &self.further)
+        opener.open(first, &gate, &self.additional)
     }
 
     /// Starts a free space probe for each directory.
@@ -264,9 +267,9 @@ impl Parts {
         clock: &Arc<dyn Clock>,
     ) {
         let (tasks, shutdown) = &self.background;
-        let mut of_first: Option<Probe> = Some(Arc::new(move || reserve.probe()));
+        let mut first_probe: Option<Probe> = Some(Arc::new(move || reserve.probe()));
         for directory in directories.open() {
-            let probe = of_first.take();
+            let probe = first_probe.take();
             let probe = probe.unwrap_or_else(|| directories::probe(disk, directory.log_dir.path()));
             let watched = directory.watch(probe, Arc::clone(clock), shutdown.clone());
             tasks.spawn_on(watched, &self.runtime);
@@ -275,7 +278,7 @@ impl Parts {
 
     fn flusher(&self, gate: &Arc<LogDirGate>) -> Result<Flusher, StartError> {
         let gate = Arc::clone(gate);
-        Flusher::start(Box::new(move |error| gate.refused(error))).map_err(StartError::Thread)
+        Flusher::start(Box::new(move |error| gate.report_error(error))).map_err(StartError::Thread)
     }
 
     fn quorum(
@@ -284,7 +287,7 @@ impl Parts {
         disk: Arc<dyn Disk>,
         clock: &Arc<dyn Clock>,
         peers: &Arc<Peers>,
-        newest: &Arc<NewestImage>,
+        latest_image: &Arc<LatestImage>,
     ) -> Result<QuorumHandle, StartError> {
         let node_id = self.config.node_id;
         let config = NodeConfig {
@@ -301,17 +304,17 @@ impl Parts {
         let now_ms = clock.monotonic_ms();
         let (schema, limits) =
             (Arc::new(TableSchema::new(Arc::clone(&self.configs))), node::Limits::default());
-        let founding = self.beginning.founding();
-        let node = QuorumNode::open_as(founding, config, schema, disk, &dir, now_ms, limits)?;
-        self.logins.start_with(node.credentials());
-        let known = node.addresses();
-        let has_contacts = !self.servers.is_empty() || known.keys().any(|id| *id != node_id);
-        if node.voters().is_empty() && self.voters.is_only(node_id) && !has_contacts {
+        let policy = self.startup_mode.bootstrap_policy();
+        let node = QuorumNode::open_as(policy, config, schema, disk, &dir, now_ms, limits)?;
+        self.sasl.start_with(node.credentials());
+        let addresses = node.addresses();
+        let has_contacts = !self.servers.is_empty() || addresses.keys().any(|id| *id != node_id);
+        if node.voters().is_empty() && self.voters.is_sole_voter(node_id) && !has_contacts {
             return Err(RolesError::NobodyToJoin.into());
         }
         let by_controller_listener = self.listeners.controller_name().is_some();
         // These are inter-broker listener addresses.
-        for (id, (host, port)) in known.into_iter().filter(|_| !by_controller_listener) {
+        for (id, (host, port)) in addresses.into_iter().filter(|_| !by_controller_listener) {
             peers.suggest(id, &host, port);
         }
         let thread = QuorumThread {
@@ -320,11 +323,11 @@ impl Parts {
             messenger: Messenger {
                 node_id,
                 cluster_id: Str::from(identity.cluster_id.clone()),
-                advertised: self.listeners.of_quorum().advertised.clone(),
+                advertised: self.listeners.quorum_listener().advertised.clone(),
                 peers: Arc::clone(peers),
                 runtime: self.runtime.clone(),
             },
-            newest: Arc::clone(newest),
+            latest_image: Arc::clone(latest_image),
             failed: Arc::clone(&self.failed),
         };
         thread.start(node_id).map_err(StartError::Thread)
@@ -333,7 +336,7 @@ impl Parts {
     fn lifecycle(
         &self,
         identity: &Identity,
-        newest: &Arc<NewestImage>,
+        latest_image: &Arc<LatestImage>,
         cluster: &Arc<Cluster>,
         partitions: &Arc<Partitions>,
         previous_broker_epoch: i64,
@@ -348,7 +351,7 @@ impl Parts {
         let interval = millis(&self.configs, "broker.heartbeat.interval.ms");
         Lifecycle::new(
             registration,
-            Arc::clone(newest),
+            Arc::clone(latest_image),
             Arc::clone(cluster),
             Arc::clone(&self.listeners),
             Arc::clone(partitions),

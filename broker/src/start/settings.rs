@@ -44,13 +44,15 @@ pub(super) fn peer_settings(
 pub(super) fn check_links(
     listeners: &Listeners,
     roles: Roles,
-    is_alone: bool,
+    is_standalone: bool,
 ) -> Result<(), PropertiesError> {
     let to_brokers = roles.broker.then_some(&listeners.to_brokers);
     let mut links = to_brokers.into_iter().chain([&listeners.to_controllers]);
     match links.find_map(|link| link.client.as_ref().err()) {
-        Some(why) if is_alone => tracing::warn!("no other node can join this one: {why}"),
-        Some(why) => return Err(PropertiesError(vec![why.clone()])),
+        Some(reason) if is_standalone => {
+            tracing::warn!("no other node can join this one: {reason}");
+        }
+        Some(reason) => return Err(PropertiesError(vec![reason.clone()])),
         None => {}
     }
     Ok(())
@@ -86,19 +88,19 @@ pub(super) fn controller_settings(configs: &Configs) -> ControllerSettings {
 }
 
 /// Exposes command-line arguments to DescribeConfigs.
-pub(super) fn show_arguments(
+pub(super) fn expose_arguments(
     configs: &mut Configs,
     config: &BrokerConfig,
-    further: &[PathBuf],
+    additional: &[PathBuf],
     listeners: &Listeners,
 ) {
-    configs.show("node.id", config.node_id.to_string());
-    let directories = std::iter::once(&config.data_dir).chain(further);
+    configs.set_static("node.id", config.node_id.to_string());
+    let directories = std::iter::once(&config.data_dir).chain(additional);
     let directories: Vec<_> = directories.map(|dir| dir.display().to_string()).collect();
-    configs.show("log.dirs", directories.join(","));
+    configs.set_static("log.dirs", directories.join(","));
     let (bound, advertised) = listeners.as_configs();
-    configs.show("listeners", bound);
-    configs.show("advertised.listeners", advertised);
+    configs.set_static("listeners", bound);
+    configs.set_static("advertised.listeners", advertised);
 }
 
 pub(super) fn limits(configs: &Configs, metrics: &ConnectionMetrics) -> Limits {
@@ -108,9 +110,9 @@ pub(super) fn limits(configs: &Configs, metrics: &ConnectionMetrics) -> Limits {
     let max_idle_ms = configs.static_long("connections.max.idle.ms");
     Limits {
         max_frame_bytes: bytes("socket.request.max.bytes").unwrap_or(0),
-        max_login_frame_bytes: bytes("sasl.server.max.receive.size").unwrap_or(usize::MAX),
+        max_sasl_frame_bytes: bytes("sasl.server.max.receive.size").unwrap_or(usize::MAX),
         budget: Arc::new(Budget::new(budget.unwrap_or(usize::MAX), metrics)),
-        is_among_nodes: false,
+        is_inter_node: false,
         // A negative value disables the timeout.
         max_idle: u64::try_from(max_idle_ms).map_or(Duration::MAX, Duration::from_millis),
     }

@@ -73,7 +73,7 @@ impl Direction {
         }
     }
 
-    fn in_force(&self, limits: Limits) -> impl Iterator<Item = &Throttle> {
+    fn active(&self, limits: Limits) -> impl Iterator<Item = &Throttle> {
         let listed = limits.listed.then_some(&self.listed);
         let adding = limits.adding.then_some(&self.adding);
         listed.into_iter().chain(adding).filter(|throttle| throttle.is_limited())
@@ -81,16 +81,16 @@ impl Direction {
 
     /// Returns the allowance under the strictest applicable limit.
     pub(crate) fn allowance(&self, limits: Limits, now_ms: u64) -> Allowance {
-        let mut least = Allowance::Bytes(u64::MAX);
-        for throttle in self.in_force(limits) {
-            least = least.and(throttle.rate.lock().allowance(now_ms));
+        let mut strictest = Allowance::Bytes(u64::MAX);
+        for throttle in self.active(limits) {
+            strictest = strictest.and(throttle.rate.lock().allowance(now_ms));
         }
-        least
+        strictest
     }
 
     pub(crate) fn took(&self, limits: Limits, bytes: u64, now_ms: u64) {
         let mut limited = false;
-        for throttle in self.in_force(limits) {
+        for throttle in self.active(limits) {
             throttle.rate.lock().took(bytes, now_ms);
             limited = true;
         }
@@ -107,18 +107,18 @@ impl Direction {
 #[derive(Debug)]
 pub(crate) struct Throttles {
     /// Traffic to followers.
-    pub(crate) sending: Direction,
+    pub(crate) leader: Direction,
     /// Traffic from leaders.
-    pub(crate) taking: Direction,
+    pub(crate) follower: Direction,
 }
 
 impl Throttles {
     /// Creates throttles that count throttled and reassignment bytes in `metrics`.
     pub(crate) fn new(metrics: &Metrics) -> Self {
-        let (sent, taken) = (&metrics.reassignment_bytes_out, &metrics.reassignment_bytes_in);
+        let (sent, received) = (&metrics.reassignment_bytes_out, &metrics.reassignment_bytes_in);
         Self {
-            sending: Direction::new(&metrics.throttled_bytes_out, sent),
-            taking: Direction::new(&metrics.throttled_bytes_in, taken),
+            leader: Direction::new(&metrics.throttled_bytes_out, sent),
+            follower: Direction::new(&metrics.throttled_bytes_in, received),
         }
     }
 
@@ -128,11 +128,11 @@ impl Throttles {
             let text = configs.broker(image, key);
             text.and_then(|text| text.parse().ok()).unwrap_or(UNLIMITED)
         };
-        self.sending.listed.set_rate(rate(LEADER_RATE), now_ms);
-        self.taking.listed.set_rate(rate(FOLLOWER_RATE), now_ms);
+        self.leader.listed.set_rate(rate(LEADER_RATE), now_ms);
+        self.follower.listed.set_rate(rate(FOLLOWER_RATE), now_ms);
         let adding = rate(REASSIGNMENT_RATE);
-        self.sending.adding.set_rate(adding, now_ms);
-        self.taking.adding.set_rate(adding, now_ms);
+        self.leader.adding.set_rate(adding, now_ms);
+        self.follower.adding.set_rate(adding, now_ms);
     }
 }
 

@@ -27,28 +27,28 @@ use transactions::{
     TransactionVersion,
 };
 
+use super::client::CoordinatorClient;
 use super::features::version;
-use super::lanes::Lanes;
-use super::markers::Marking;
-use super::others::Others;
+use super::markers::QueuedMarkers;
+use super::queues::NodeQueues;
 use super::verify::Verification;
 use crate::clock::Clock;
 use crate::config::Configs;
 use crate::image_cell::ImageCell;
-use crate::internal_topics::load::{self, LoadError, Replayed, Retries};
+use crate::internal_topics::load::{self, LoadError, Replayer, Retries};
 use crate::internal_topics::log::{Committed, CoordinatorLog};
 use crate::internal_topics::slots::{self, SlotState, Slots};
 use crate::metrics::Metrics;
 
 /// A request's response channel.
-pub(super) type Asker = oneshot::Sender<Answer>;
-pub(super) type Coordinator = transactions::Coordinator<Asker>;
-pub(super) type Output = transactions::Output<Asker>;
-pub(super) type Slot = slots::Slot<Served>;
+pub(super) type ReplySender = oneshot::Sender<Answer>;
+pub(super) type Coordinator = transactions::Coordinator<ReplySender>;
+pub(super) type Output = transactions::Output<ReplySender>;
+pub(super) type Slot = slots::Slot<ActiveCoordinator>;
 
 /// The coordinator of a partition that is led here.
 #[derive(Debug)]
-pub(super) struct Served {
+pub(super) struct ActiveCoordinator {
     pub(super) coordinator: Coordinator,
     /// The next wakeup, in monotonic time.
     wake_at: watch::Sender<u64>,
@@ -71,12 +71,12 @@ pub(super) struct Inner {
     pub(super) clock: Arc<dyn Clock>,
     image: Arc<ImageCell>,
     pub(super) metrics: Arc<Metrics>,
-    pub(super) others: Box<dyn Others>,
-    pub(super) slots: Slots<Served>,
+    pub(super) client: Box<dyn CoordinatorClient>,
+    pub(super) slots: Slots<ActiveCoordinator>,
     /// The finalized level of `transaction.version` that the coordinators know.
     level: Mutex<TransactionVersion>,
-    pub(super) markers: Lanes<Marking>,
-    pub(super) verifications: Lanes<Verification>,
+    pub(super) markers: NodeQueues<QueuedMarkers>,
+    pub(super) verifications: NodeQueues<Verification>,
     tasks: TaskTracker,
     stop: CancellationToken,
 }
@@ -90,35 +90,35 @@ impl TransactionCoordinator {
         log: Arc<dyn CoordinatorLog>,
         clock: Arc<dyn Clock>,
         (image, metrics): (Arc<ImageCell>, Arc<Metrics>),
-        others: Box<dyn Others>,
+        client: Box<dyn CoordinatorClient>,
         (tasks, stop): (TaskTracker, CancellationToken),
     ) -> Self {
         let long = |key: &str| configs.static_long(key);
-        let at_least_0 = |key: &str| u64::try_from(long(key)).unwrap_or(0);
+        let non_negative = |key: &str| u64::try_from(long(key)).unwrap_or(0);
         let inner = Inner {
             settings: Settings {
                 max_timeout_ms: i32::try_from(long("transaction.max.timeout.ms"))
                     .unwrap_or(i32::MAX),
                 id_expiration_ms: long("transactional.id.expiration.ms"),
-                abort_interval_ms: at_least_0(
+                abort_interval_ms: non_negative(
                     "transaction.abort.timed.out.transaction.cleanup.interval.ms",
                 ),
-                expiration_interval_ms: at_least_0(
+                expiration_interval_ms: non_negative(
                     "transaction.remove.expired.transaction.cleanup.interval.ms",
                 ),
             },
             load_bytes: usize::try_from(long("transaction.state.log.load.buffer.size"))
                 .unwrap_or(usize::MAX),
-            write_timeout: Duration::from_millis(at_least_0("request.timeout.ms")),
+            write_timeout: Duration::from_millis(non_negative("request.timeout.ms")),
             log,
             clock,
             image,
             metrics,
-            others,
+            client,
             slots: Slots::new(TRANSACTIONS_TOPIC, node_id),
             level: Mutex::default(),
-            markers: Lanes::default(),
-            verifications: Lanes::default(),
+            markers: NodeQueues::default(),
+            verifications: NodeQueues::default(),
             tasks,
             stop,
         };
@@ -128,8 +128,8 @@ impl TransactionCoordinator {
     /// Begins to load transactional ids. Call it within the runtime.
     pub(crate) fn start(&self) {
         let inner = &self.inner;
-        inner.follow(&inner.image());
-        inner.spawn(Arc::clone(inner).follow_forever());
+        inner.apply_image(&inner.image());
+        inner.spawn(Arc::clone(inner).watch_metadata());
     }
 
     /// Runs a future to completion even if the caller is cancelled. Returns `None` during shutdown.
@@ -144,20 +144,20 @@ impl TransactionCoordinator {
 
     /// Returns whether every partition has finished its first load attempt.
     pub(crate) fn is_loaded(&self) -> bool {
-        self.inner.slots.are_loaded()
+        self.inner.slots.all_loaded()
     }
 
     /// Sends a request to a transactional id's coordinator and waits for the response.
-    async fn ask(
+    async fn submit(
         &self,
         transactional_id: &str,
-        ask: impl FnOnce(&mut Coordinator, Asker, Now) -> Vec<Output>,
+        request: impl FnOnce(&mut Coordinator, ReplySender, Now) -> Vec<Output>,
     ) -> Result<Answer, ErrorCode> {
         let inner = &self.inner;
-        let (who, answer) = oneshot::channel();
+        let (reply_to, response) = oneshot::channel();
         let slot = inner.slot(transactional_id)?;
-        inner.act(&slot, |coordinator, now| ask(coordinator, who, now))?;
-        answer.await.map_err(|_| ErrorCode::NOT_COORDINATOR)
+        inner.drive(&slot, |coordinator, now| request(coordinator, reply_to, now))?;
+        response.await.map_err(|_| ErrorCode::NOT_COORDINATOR)
     }
 
     /// Handles InitProducerId for a transactional id.
@@ -167,9 +167,14 @@ impl TransactionCoordinator {
     pub(crate) async fn init_producer_id(
         &self,
         id: &Str,
-        ask: Initialize,
+        request: Initialize,
     ) -> Result<Producer, ErrorCode> {
-        match self.ask(id, |of, who, now| of.init_producer_id(id, ask, who, now)).await? {
+        match self
+            .submit(id, |coordinator, reply_to, now| {
+                coordinator.init_producer_id(id, request, reply_to, now)
+            })
+            .await?
+        {
             Answer::Initialized(producer) => producer,
             _ => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
         }
@@ -186,9 +191,10 @@ impl TransactionCoordinator {
         partitions: &[TopicPartition],
         version: TransactionVersion,
     ) -> Result<(), ErrorCode> {
-        let asked = self
-            .ask(id, |of, who, now| of.add_partitions(id, producer, partitions, version, who, now));
-        match asked.await? {
+        let pending = self.submit(id, |coordinator, reply_to, now| {
+            coordinator.add_partitions(id, producer, partitions, version, reply_to, now)
+        });
+        match pending.await? {
             Answer::Added(added) => added,
             _ => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
         }
@@ -202,7 +208,7 @@ impl TransactionCoordinator {
         partitions: &[TopicPartition],
     ) -> Vec<ErrorCode> {
         let verified = self.inner.slot(id).and_then(|slot| {
-            slot.with(|served| served.coordinator.verify_partitions(id, producer, partitions))
+            slot.with(|active| active.coordinator.verify_partitions(id, producer, partitions))
         });
         verified.unwrap_or_else(|error| vec![error; partitions.len()])
     }
@@ -212,7 +218,10 @@ impl TransactionCoordinator {
     /// # Errors
     /// If the request is rejected.
     pub(crate) async fn end(&self, id: &Str, end: End) -> Result<Option<Producer>, ErrorCode> {
-        match self.ask(id, |of, who, now| of.end(id, end, who, now)).await? {
+        match self
+            .submit(id, |coordinator, reply_to, now| coordinator.end(id, end, reply_to, now))
+            .await?
+        {
             Answer::Ended(ended) => ended,
             _ => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
         }
@@ -220,7 +229,7 @@ impl TransactionCoordinator {
 
     pub(crate) fn describe(&self, id: &Str) -> described::TransactionState {
         let slot = self.inner.slot(id);
-        let state = slot.and_then(|slot| slot.with(|served| served.coordinator.describe(id)));
+        let state = slot.and_then(|slot| slot.with(|active| active.coordinator.describe(id)));
         state.unwrap_or_else(|error| described::TransactionState {
             error_code: error.0,
             transactional_id: id.clone(),
@@ -240,15 +249,15 @@ impl TransactionCoordinator {
         matches: impl Fn(&str) -> bool,
     ) -> Result<Vec<Listed>, ErrorCode> {
         let image = self.inner.image();
-        self.inner.follow(&image);
-        if !self.inner.slots.are_led(&image) {
+        self.inner.apply_image(&image);
+        if !self.inner.slots.all_have_leaders(&image) {
             return Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
         }
         let mut listed = Vec::new();
         let now = self.inner.now();
         for slot in self.inner.slots.all() {
-            match slot.with(|served| served.coordinator.list(filters, &matches, now)) {
-                Ok(of_one) => listed.extend(of_one),
+            match slot.with(|active| active.coordinator.list(filters, &matches, now)) {
+                Ok(entries) => listed.extend(entries),
                 Err(ErrorCode::NOT_COORDINATOR) => {}
                 Err(error) => return Err(error),
             }
@@ -261,20 +270,20 @@ impl TransactionCoordinator {
 /// Time after which a slow load is marked as failing.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-impl Replayed for Replay {
+impl Replayer for Replay {
     type Error = ReplayError;
 
     fn batch(&mut self, batch: &Batch) -> Vec<ReplayError> {
         Replay::batch(self, batch)
     }
 
-    fn concerns_batch(error: &ReplayError) -> bool {
+    fn is_batch_error(error: &ReplayError) -> bool {
         matches!(error, ReplayError::Batch(_))
     }
 }
 
 /// Delay before rechecking the commit after a disk error.
-const ASK_AGAIN: Duration = Duration::from_secs(1);
+const COMMIT_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 impl Inner {
     pub(super) fn now(&self) -> Now {
@@ -293,25 +302,25 @@ impl Inner {
         });
     }
 
-    async fn follow_forever(self: Arc<Self>) {
+    async fn watch_metadata(self: Arc<Self>) {
         loop {
             let published = self.image.published();
-            self.follow(&self.image());
+            self.apply_image(&self.image());
             published.await;
         }
     }
 
     /// Applies the image's leadership changes.
-    pub(super) fn follow(self: &Arc<Self>, image: &MetadataImage) {
-        let Some(followed) = self.slots.follow(image) else { return };
-        for served in followed.ended {
-            for output in served.coordinator.resign() {
-                if let Output::Answer(who, answer) = output {
-                    who.send(answer).ok();
+    pub(super) fn apply_image(self: &Arc<Self>, image: &MetadataImage) {
+        let Some(changes) = self.slots.apply_image(image) else { return };
+        for active in changes.resigned {
+            for output in active.coordinator.resign() {
+                if let Output::Answer(reply_to, response) = output {
+                    reply_to.send(response).ok();
                 }
             }
         }
-        for slot in followed.begun {
+        for slot in changes.elected {
             self.spawn(Arc::clone(self).load(slot));
         }
         let mut level = self.level.lock();
@@ -321,7 +330,7 @@ impl Inner {
             *level = cluster;
             for slot in self.slots.all() {
                 // A loading partition picks up the level when it is ready.
-                slot.with(|served| served.coordinator.finalize(cluster)).ok();
+                slot.with(|active| active.coordinator.finalize(cluster)).ok();
             }
         }
     }
@@ -338,46 +347,51 @@ impl Inner {
         let image = self.image();
         // The client that created the topic may arrive before the background task applies the
         // image.
-        self.follow(&image);
-        self.slots.of(&image, transactional_id)
+        self.apply_image(&image);
+        self.slots.for_key(&image, transactional_id)
     }
 
     /// Starts a coordinator from the loaded state.
     pub(super) fn serve(self: &Arc<Self>, slot: &Arc<Slot>, replay: Replay) {
-        let (epoch, cluster) = (slot.led.epoch, version(&self.image()));
+        let (epoch, cluster) = (slot.leadership.epoch, version(&self.image()));
         let (mut coordinator, outputs) =
             Coordinator::new(replay, epoch, cluster, self.settings, self.now());
         let mut state = slot.state.lock();
-        if matches!(*state, SlotState::Gone) {
+        if matches!(*state, SlotState::Resigned) {
             return;
         }
         // The level may have changed during loading.
         coordinator.finalize(version(&self.image()));
         let (wake_at, woken) = watch::channel(u64::MAX);
-        self.spawn(Arc::clone(self).wake_forever(Arc::clone(slot), woken));
-        let mut served = Served { coordinator, wake_at };
-        self.carry_out(slot, &mut served, outputs);
-        *state = SlotState::Ready(served);
+        self.spawn(Arc::clone(self).run_timer(Arc::clone(slot), woken));
+        let mut active = ActiveCoordinator { coordinator, wake_at };
+        self.execute(slot, &mut active, outputs);
+        *state = SlotState::Ready(active);
     }
 
     /// Runs a closure on a slot's coordinator and executes its outputs.
     ///
     /// # Errors
     /// As [`slots::Slot::with`].
-    pub(super) fn act(
+    pub(super) fn drive(
         self: &Arc<Self>,
         slot: &Arc<Slot>,
-        act: impl FnOnce(&mut Coordinator, Now) -> Vec<Output>,
+        f: impl FnOnce(&mut Coordinator, Now) -> Vec<Output>,
     ) -> Result<(), ErrorCode> {
-        slot.with(|served| {
-            let outputs = act(&mut served.coordinator, self.now());
-            self.carry_out(slot, served, outputs);
+        slot.with(|active| {
+            let outputs = f(&mut active.coordinator, self.now());
+            self.execute(slot, active, outputs);
         })
     }
 
     /// Executes a coordinator's outputs and any follow-ups, under the slot lock.
-    fn carry_out(self: &Arc<Self>, slot: &Arc<Slot>, served: &mut Served, outputs: Vec<Output>) {
-        let coordinator = &mut served.coordinator;
+    fn execute(
+        self: &Arc<Self>,
+        slot: &Arc<Slot>,
+        active: &mut ActiveCoordinator,
+        outputs: Vec<Output>,
+    ) {
+        let coordinator = &mut active.coordinator;
         let mut outputs = VecDeque::from(outputs);
         while let Some(output) = outputs.pop_front() {
             match output {
@@ -386,30 +400,31 @@ impl Inner {
                     outputs.extend(coordinator.appended(&write, base_offset, self.now()));
                 }
                 // The client may have disconnected.
-                Output::Answer(who, answer) => drop(who.send(answer)),
+                Output::Answer(reply_to, response) => drop(reply_to.send(response)),
                 Output::Mark(markers) => {
                     let markers = Arc::new(markers);
-                    let known = self.send_markers(slot, &markers);
-                    if !known.is_empty() {
-                        outputs.extend(coordinator.marked(&markers, known, self.now()));
+                    let immediate = self.send_markers(slot, &markers);
+                    if !immediate.is_empty() {
+                        outputs.extend(coordinator.marked(&markers, immediate, self.now()));
                     }
                 }
                 Output::NewProducerId(number) => {
                     self.spawn(Arc::clone(self).get_producer_id(Arc::clone(slot), number));
                 }
-                Output::WakeAt(at_ms) => drop(served.wake_at.send_replace(at_ms)),
+                Output::WakeAt(at_ms) => drop(active.wake_at.send_replace(at_ms)),
             }
         }
     }
 
     async fn get_producer_id(self: Arc<Self>, slot: Arc<Slot>, number: u64) {
-        let producer_id = self.others.producer_id().await;
+        let producer_id = self.client.producer_id().await;
         // Ignored if leadership was lost.
-        self.act(&slot, |of, now| of.producer_id(number, producer_id, now)).ok();
+        self.drive(&slot, |coordinator, now| coordinator.producer_id(number, producer_id, now))
+            .ok();
     }
 
     /// Wakes the coordinator at its latest deadline. Each wakeup sets the next.
-    async fn wake_forever(self: Arc<Self>, slot: Arc<Slot>, mut wake_at: watch::Receiver<u64>) {
+    async fn run_timer(self: Arc<Self>, slot: Arc<Slot>, mut wake_at: watch::Receiver<u64>) {
         loop {
             let at_ms = *wake_at.borrow_and_update();
             let wait = Duration::from_millis(at_ms.saturating_sub(self.now().monotonic_ms));
@@ -420,7 +435,7 @@ impl Inner {
                     }
                 }
                 () = tokio::time::sleep(wait) => {
-                    self.act(&slot, Coordinator::wake).ok();
+                    self.drive(&slot, Coordinator::wake).ok();
                 }
             }
         }
@@ -439,8 +454,8 @@ impl Inner {
     }
 
     async fn read_committed(&self, slot: &Slot) -> Result<Replay, LoadError> {
-        let partition = slot.led.partition;
-        let meanwhile = async {
+        let partition = slot.leadership.partition;
+        let on_timeout = async {
             slot.fail();
             tracing::warn!(
                 partition,
@@ -449,9 +464,9 @@ impl Inner {
             );
             Ok(())
         };
-        load::wait_until_committed(&*self.log, slot.led, TIMEOUT, meanwhile).await?;
+        load::wait_until_committed(&*self.log, slot.leadership, TIMEOUT, on_timeout).await?;
         let (replay, skipped) =
-            load::read(&self.log, slot.led, self.load_bytes, Replay::default()).await?;
+            load::read(&self.log, slot.leadership, self.load_bytes, Replay::default()).await?;
         if skipped > 0 {
             self.metrics.skipped_transaction_records.inc_by(skipped);
             tracing::warn!(partition, skipped, "records of transactional ids could not be read");
@@ -477,10 +492,15 @@ impl Inner {
                 .map_err(|_| ErrorCode::INVALID_REQUEST)?;
         }
         let batch = batch.build().map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)?;
-        let appended = self.log.append(slot.led, batch, None, now_ms).inspect_err(|error| {
-            let partition = slot.led.partition;
-            tracing::debug!(partition, error = error.name(), "failed to write transaction state");
-        })?;
+        let appended =
+            self.log.append(slot.leadership, batch, None, now_ms).inspect_err(|error| {
+                let partition = slot.leadership.partition;
+                tracing::debug!(
+                    partition,
+                    error = error.name(),
+                    "failed to write transaction state"
+                );
+            })?;
         let end_offset = appended.base_offset + write.records.len() as i64;
         let (inner, slot, write) = (Arc::clone(self), Arc::clone(slot), write.id);
         // Spawn a task, so that appended records are applied even if the client disconnects.
@@ -489,29 +509,29 @@ impl Inner {
             let waited = tokio::time::timeout(inner.write_timeout, &mut committed).await.ok();
             if waited != Some(Ok(())) {
                 let error = waited.and_then(Result::err).unwrap_or(ErrorCode::REQUEST_TIMED_OUT);
-                inner.act(&slot, |of, _| of.timed_out(write, error)).ok();
-                if !inner.is_committed_late(&slot, waited.is_none().then_some(committed)).await {
+                inner.drive(&slot, |coordinator, _| coordinator.timed_out(write, error)).ok();
+                if !inner.wait_for_late_commit(&slot, waited.is_none().then_some(committed)).await {
                     return;
                 }
             }
-            inner.act(&slot, |of, now| of.committed(end_offset, now)).ok();
+            inner.drive(&slot, |coordinator, now| coordinator.committed(end_offset, now)).ok();
         });
         Ok(appended.base_offset)
     }
 
     /// Retries until the whole log is committed. Returns `false` if leadership is lost.
-    async fn is_committed_late(&self, slot: &Slot, first: Option<Committed>) -> bool {
+    async fn wait_for_late_commit(&self, slot: &Slot, first: Option<Committed>) -> bool {
         if let Some(committed) = first
             && committed.await.is_ok()
         {
             return true;
         }
         loop {
-            tokio::time::sleep(ASK_AGAIN).await;
-            if slot.is_gone() {
+            tokio::time::sleep(COMMIT_RETRY_DELAY).await;
+            if slot.is_resigned() {
                 return false;
             }
-            if let Ok(committed) = self.log.wait_until_committed(slot.led)
+            if let Ok(committed) = self.log.wait_until_committed(slot.leadership)
                 && committed.await.is_ok()
             {
                 return true;

@@ -10,10 +10,10 @@ use transactions::TransactionVersion;
 use crate::config::Configs;
 
 /// The error message used while transactions are disabled.
-pub(crate) const OFF: &str = "transactions are off in this cluster until `transaction.version` is raised, once all brokers are upgraded: \
+pub(crate) const DISABLED_MESSAGE: &str = "transactions are off in this cluster until `transaction.version` is raised, once all brokers are upgraded: \
      kafka-features.sh upgrade --feature transaction.version=2";
 
-pub(crate) fn are_off(image: &MetadataImage) -> bool {
+pub(crate) fn is_disabled(image: &MetadataImage) -> bool {
     version(image).0 == 0
 }
 
@@ -27,6 +27,10 @@ pub(crate) const TRANSACTIONS_MIN_ISR: &str = "transaction.state.log.min.isr";
 /// replica gets the same value as three, since the minimum is capped at the replica count and the
 /// topic may grow.
 pub(crate) fn transactions_min_isr(configs: &Configs, replicas: usize) -> i64 {
-    let wanted = configs.static_long(TRANSACTIONS_MIN_ISR);
-    if replicas == 2 && !configs.is_static(TRANSACTIONS_MIN_ISR) { wanted.min(1) } else { wanted }
+    let configured = configs.static_long(TRANSACTIONS_MIN_ISR);
+    if replicas == 2 && !configs.is_static(TRANSACTIONS_MIN_ISR) {
+        configured.min(1)
+    } else {
+        configured
+    }
 }

@@ -6,9 +6,9 @@
 //! | [`features`] | the `transaction.version` feature |
 //! | [`markers`] | sends markers to partition leaders |
 //! | [`verify`] | verifies that local partitions were added to a transaction |
-//! | [`asking`] | verification retries |
-//! | [`lanes`] | per-broker request batching |
-//! | [`others`] | the interface to other nodes |
+//! | [`retry`] | verification retries |
+//! | [`queues`] | per-broker request batching |
+//! | [`client`] | the interface to other nodes |
 //!
 //! # Invariants
 //! - A request that changes something is answered when its record is committed.
@@ -17,15 +17,17 @@
 //! - A marker is skipped only if its partition is missing from metadata at least as new as this
 //!   leadership. The partition existed when it was added, so it must have been deleted.
 
-mod asking;
+mod client;
 mod coordinator;
 mod features;
-mod lanes;
 mod markers;
-mod others;
+mod queues;
+mod retry;
 mod verify;
 
+pub(crate) use client::ClusterClient;
 pub(crate) use coordinator::TransactionCoordinator;
-pub(crate) use features::{OFF, TRANSACTIONS_MIN_ISR, are_off, transactions_min_isr};
-pub(crate) use others::OtherNodes;
-pub(crate) use verify::{Writer, verify};
+pub(crate) use features::{
+    DISABLED_MESSAGE, TRANSACTIONS_MIN_ISR, is_disabled, transactions_min_isr,
+};
+pub(crate) use verify::{ProducerContext, verify};

@@ -17,9 +17,9 @@ use transactions::record::by_topic;
 use transactions::{TRANSACTIONS_TOPIC, TopicPartition};
 
 use super::TransactionCoordinator;
-use super::asking::{Codes, Retry, ask_until_valid};
+use super::client::call_node;
 use super::coordinator::Inner;
-use super::others::ask;
+use super::retry::{Codes, Retry, verify_with_retry};
 use crate::cluster::Cluster;
 use crate::peers::Channel;
 
@@ -30,17 +30,17 @@ const VERSION: i16 = 5;
 pub(super) struct Verification {
     transaction: AddPartitionsToTxnTransaction,
     /// Receives the response, or `None` if there is none.
-    who: oneshot::Sender<Option<Codes>>,
+    reply_to: oneshot::Sender<Option<Codes>>,
 }
 
 /// A transactional producer.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Writer<'a> {
+pub(crate) struct ProducerContext<'a> {
     pub(crate) transactional_id: &'a Str,
     pub(crate) producer_id: i64,
     pub(crate) producer_epoch: i16,
     /// Whether it uses transaction version 2, which adds partitions implicitly.
-    pub(crate) adds: bool,
+    pub(crate) adds_implicitly: bool,
 }
 
 /// Verifies that partitions are in the producer's open transaction, with one code each. This
@@ -51,39 +51,43 @@ pub(crate) struct Writer<'a> {
 pub(crate) async fn verify<V: PartialEq>(
     transactions: &TransactionCoordinator,
     cluster: &Arc<Cluster>,
-    writer: Writer<'_>,
+    context: ProducerContext<'_>,
     begin: impl Fn() -> (V, Vec<TopicPartition>),
 ) -> (V, Codes) {
     let enabled = "transaction.partition.verification.enable";
-    if !writer.adds && !cluster.configs.broker_bool(&cluster.image(), enabled) {
-        let (begun, partitions) = begin();
-        return (begun, partitions.into_iter().map(|of| (of, ErrorCode::NONE)).collect());
+    if !context.adds_implicitly && !cluster.configs.broker_bool(&cluster.image(), enabled) {
+        let (verification, partitions) = begin();
+        return (
+            verification,
+            partitions.into_iter().map(|partition| (partition, ErrorCode::NONE)).collect(),
+        );
     }
     let millis = |key| Duration::from_millis(cluster.configs.static_long(key).unsigned_abs());
-    let longest = millis("add.partitions.to.txn.retry.backoff.max.ms");
+    let max_wait = millis("add.partitions.to.txn.retry.backoff.max.ms");
     let retry = Retry {
-        pause: millis("add.partitions.to.txn.retry.backoff.ms"),
+        backoff: millis("add.partitions.to.txn.retry.backoff.ms"),
         // Older producers retry on the client side.
-        longest: if writer.adds {
-            longest.min(millis("request.timeout.ms"))
+        max_wait: if context.adds_implicitly {
+            max_wait.min(millis("request.timeout.ms"))
         } else {
             Duration::ZERO
         },
     };
-    let ask = |partitions: Vec<TopicPartition>| async move {
+    let send = |partitions: Vec<TopicPartition>| async move {
         let codes =
-            ask_coordinator(&transactions.inner, cluster, writer.question(&partitions)).await?;
-        let with_code = |of: TopicPartition| {
-            let code = codes.get(&of).copied();
-            (of, code.map_or(ErrorCode::UNKNOWN_SERVER_ERROR, for_producer))
+            send_verification(&transactions.inner, cluster, context.request_for(&partitions))
+                .await?;
+        let with_code = |partition: TopicPartition| {
+            let code = codes.get(&partition).copied();
+            (partition, code.map_or(ErrorCode::UNKNOWN_SERVER_ERROR, for_producer))
         };
         Ok::<Codes, ErrorCode>(partitions.into_iter().map(with_code).collect())
     };
-    ask_until_valid(retry, begin, ask).await
+    verify_with_retry(retry, begin, send).await
 }
 
-impl Writer<'_> {
-    fn question(&self, partitions: &[TopicPartition]) -> AddPartitionsToTxnTransaction {
+impl ProducerContext<'_> {
+    fn request_for(&self, partitions: &[TopicPartition]) -> AddPartitionsToTxnTransaction {
         let mut in_order: Vec<&TopicPartition> = partitions.iter().collect();
         in_order.sort();
         let topic = |(name, partitions)| AddPartitionsToTxnTopic { name, partitions };
@@ -91,7 +95,7 @@ impl Writer<'_> {
             transactional_id: self.transactional_id.clone(),
             producer_id: self.producer_id,
             producer_epoch: self.producer_epoch,
-            verify_only: !self.adds,
+            verify_only: !self.adds_implicitly,
             topics: by_topic(in_order).into_iter().map(topic).collect(),
         }
     }
@@ -108,18 +112,18 @@ fn for_producer(code: ErrorCode) -> ErrorCode {
     }
 }
 
-async fn ask_coordinator(
+async fn send_verification(
     inner: &Arc<Inner>,
     cluster: &Arc<Cluster>,
     transaction: AddPartitionsToTxnTransaction,
 ) -> Result<Codes, ErrorCode> {
     let coordinator = coordinator(&cluster.image(), &transaction.transactional_id)
         .ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
-    let (who, answer) = oneshot::channel();
-    if inner.verifications.add(coordinator, Verification { transaction, who }) {
-        inner.spawn(ask_waiting(Arc::clone(inner), Arc::clone(cluster), coordinator));
+    let (reply_to, response) = oneshot::channel();
+    if inner.verifications.add(coordinator, Verification { transaction, reply_to }) {
+        inner.spawn(send_queued_verifications(Arc::clone(inner), Arc::clone(cluster), coordinator));
     }
-    answer.await.ok().flatten().ok_or(ErrorCode::NETWORK_EXCEPTION)
+    response.await.ok().flatten().ok_or(ErrorCode::NETWORK_EXCEPTION)
 }
 
 fn coordinator(image: &MetadataImage, transactional_id: &str) -> Option<i32> {
@@ -129,10 +133,10 @@ fn coordinator(image: &MetadataImage, transactional_id: &str) -> Option<i32> {
 }
 
 /// Sends batches until this coordinator's queue is empty.
-async fn ask_waiting(inner: Arc<Inner>, cluster: Arc<Cluster>, coordinator: i32) {
+async fn send_queued_verifications(inner: Arc<Inner>, cluster: Arc<Cluster>, coordinator: i32) {
     loop {
-        let lanes = &inner.verifications;
-        let batch = lanes.next(coordinator, |Verification { transaction, .. }| {
+        let queues = &inner.verifications;
+        let batch = queues.next(coordinator, |Verification { transaction, .. }| {
             let partitions = transaction.topics.iter().map(|topic| topic.partitions.len()).sum();
             (transaction.transactional_id.clone(), partitions)
         });
@@ -141,32 +145,33 @@ async fn ask_waiting(inner: Arc<Inner>, cluster: Arc<Cluster>, coordinator: i32)
         }
         let (transactions, waiting): (Vec<_>, Vec<_>) = batch
             .into_iter()
-            .map(|Verification { transaction, who }| {
+            .map(|Verification { transaction, reply_to }| {
                 let id = transaction.transactional_id.clone();
-                (transaction, (id, who))
+                (transaction, (id, reply_to))
             })
             .unzip();
         let request = AddPartitionsToTxnRequest { transactions, ..Default::default() };
-        let answer = ask(&cluster, coordinator, Channel::Verification, VERSION, &request).await;
-        let mut answers = by_id(answer);
-        for (id, who) in waiting {
+        let response =
+            call_node(&cluster, coordinator, Channel::Verification, VERSION, &request).await;
+        let mut results = by_id(response);
+        for (id, reply_to) in waiting {
             // The requester may have disconnected.
-            who.send(answers.remove(&id)).ok();
+            reply_to.send(results.remove(&id)).ok();
         }
     }
 }
 
-fn by_id(answer: Option<AddPartitionsToTxnResponse>) -> HashMap<Str, Codes> {
-    let results = answer.into_iter().flat_map(|answer| answer.results_by_transaction);
-    let codes = results.map(|of| {
-        let topics = of.topic_results.into_iter().flat_map(|topic| {
+fn by_id(response: Option<AddPartitionsToTxnResponse>) -> HashMap<Str, Codes> {
+    let results = response.into_iter().flat_map(|response| response.results_by_transaction);
+    let codes = results.map(|entry| {
+        let topics = entry.topic_results.into_iter().flat_map(|topic| {
             let partitions = topic.results_by_partition.into_iter();
-            partitions.map(move |of| {
-                let partition = (Str::copy(&topic.name), of.partition_index);
-                (partition, ErrorCode(of.partition_error_code))
+            partitions.map(move |entry| {
+                let partition = (Str::copy(&topic.name), entry.partition_index);
+                (partition, ErrorCode(entry.partition_error_code))
             })
         });
-        (of.transactional_id, topics.collect())
+        (entry.transactional_id, topics.collect())
     });
     codes.collect()
 }

@@ -51,9 +51,9 @@ async fn empty_key_list_describes_all_configs() {
     let mut conn = broker.connect().await;
     let mut count = async |configuration_keys| {
         let resource_name = Str::copy("0");
-        let asked =
+        let requested =
             DescribeConfigsResource { resource_type: BROKER, resource_name, configuration_keys };
-        let request = DescribeConfigsRequest { resources: vec![asked], ..Default::default() };
+        let request = DescribeConfigsRequest { resources: vec![requested], ..Default::default() };
         conn.call(&request, 4).await.results[0].configs.len()
     };
     let all = count(None).await;
@@ -141,8 +141,8 @@ async fn mixed_batch_returns_per_topic_results() {
     for validate_only in [true, false] {
         request.validate_only = validate_only;
         let response = conn.call(&request, 7).await;
-        for ((name, .., want), got) in table.iter().zip(&response.topics) {
-            assert_eq!((got.name.as_str(), ErrorCode(got.error_code)), (*name, *want));
+        for ((name, .., expected), got) in table.iter().zip(&response.topics) {
+            assert_eq!((got.name.as_str(), ErrorCode(got.error_code)), (*name, *expected));
         }
     }
     assert_eq!(conn.produce("new", 0, "x").await, ErrorCode::NONE);
@@ -174,10 +174,10 @@ async fn recreated_topic_is_distinct_and_empty() {
 
     let by_name =
         DeleteTopicsRequest { topic_names: vec!["t".into(), "no".into()], ..Default::default() };
-    for (version, want) in [(1, ErrorCode::NONE), (5, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)] {
+    for (version, expected) in [(1, ErrorCode::NONE), (5, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)] {
         let response = conn.call(&by_name, version).await;
         let codes: Vec<_> = response.responses.iter().map(|r| ErrorCode(r.error_code)).collect();
-        assert_eq!(codes, [want, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION], "v{version}");
+        assert_eq!(codes, [expected, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION], "v{version}");
     }
 }
 
@@ -207,11 +207,11 @@ async fn partition_count_can_only_grow() {
         (4, ErrorCode::INVALID_PARTITIONS),
         (3, ErrorCode::INVALID_PARTITIONS),
     ];
-    for (count, want) in table {
+    for (count, expected) in table {
         let topic = CreatePartitionsTopic { name: "t".into(), count, assignments: None };
         let request = CreatePartitionsRequest { topics: vec![topic], ..Default::default() };
         let response = conn.call(&request, 3).await;
-        assert_eq!(ErrorCode(response.results[0].error_code), want, "{count}");
+        assert_eq!(ErrorCode(response.results[0].error_code), expected, "{count}");
     }
     assert_eq!(conn.produce("t", 3, "x").await, ErrorCode::NONE);
     assert_eq!(conn.produce("t", 4, "x").await, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
@@ -294,9 +294,9 @@ async fn dynamic_configs_apply_and_survive_restart() {
         (BROKER, "0", "num.partitions", Some("2"), ErrorCode::INVALID_REQUEST),
         (BROKER, "zero", "log.retention.ms", Some("2"), ErrorCode::INVALID_REQUEST),
     ];
-    for (kind, name, key, value, want) in table {
+    for (kind, name, key, value, expected) in table {
         let (code, message) = alter(&mut conn, kind, name, &[(key, SET, value)]).await;
-        assert_eq!(code, want, "{name} {key}: {message}");
+        assert_eq!(code, expected, "{name} {key}: {message}");
         assert!(!message.is_empty(), "{name} {key}");
     }
 }
@@ -329,7 +329,7 @@ async fn legacy_alter_configs_replaces_all_configs() {
 }
 
 #[tokio::test]
-async fn the_cluster_is_described_and_keeps_its_id() {
+async fn describes_cluster_with_stable_id() {
     let mut broker = TestBroker::start(&[]).await;
     let id = broker.cluster_id().to_owned();
     for _ in 0..2 {

@@ -20,8 +20,8 @@ const AUTHORIZER: (&str, &str) =
     ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
 const SUPER_USER: (&str, &str) = ("super.users", "User:root; User:ANONYMOUS");
 
-fn allow(operation: Operation, of: ResourceType, name: &str) -> Acl {
-    Acl::allow(&Principal::anonymous(), operation, of, name)
+fn allow(operation: Operation, item: ResourceType, name: &str) -> Acl {
+    Acl::allow(&Principal::anonymous(), operation, item, name)
 }
 
 fn admin(port: u16) -> Admin {
@@ -43,6 +43,6 @@ async fn restrict(broker: &mut TestBroker, acls: &[Acl]) {
     broker.restart().await;
 }
 
-async fn within_a_minute(test: impl Future<Output = ()>) {
+async fn with_timeout(test: impl Future<Output = ()>) {
     tokio::time::timeout(Duration::from_secs(60), Box::pin(test)).await.expect("the test ends");
 }

@@ -8,8 +8,8 @@ use client::{
     ProducerRecord, TopicPartition,
 };
 
-use crate::support::own_addresses;
-use crate::three::Cluster;
+use crate::support::reserve_addresses;
+use crate::test_cluster::Cluster;
 
 /// Timeout that only a hung test reaches.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -48,8 +48,8 @@ pub(crate) async fn read_all(
     let consumer = Consumer::new(client, config);
     consumer.assign((0..partitions).map(|p| TopicPartition::new(topic, p)).collect());
     let mut values = Vec::new();
-    let begun = Instant::now();
-    while values.len() < count && begun.elapsed() < TIMEOUT {
+    let started = Instant::now();
+    while values.len() < count && started.elapsed() < TIMEOUT {
         for record in consumer.poll(Duration::from_millis(200)).await.unwrap() {
             let text = String::from_utf8(record.value.unwrap().to_vec()).unwrap();
             values.push(text.parse().unwrap());
@@ -59,13 +59,13 @@ pub(crate) async fn read_all(
 }
 
 pub(crate) async fn in_sync(client: &Client, topic: &str) {
-    let begun = Instant::now();
+    let started = Instant::now();
     loop {
         let described = client.admin().describe_topics(&[topic.to_owned()]).await.unwrap();
         if described[0].partitions.iter().all(|p| p.isr.len() == 3 && p.leader >= 0) {
             return;
         }
-        assert!(begun.elapsed() < TIMEOUT, "never in sync: {described:?}");
+        assert!(started.elapsed() < TIMEOUT, "never in sync: {described:?}");
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
 }
@@ -94,11 +94,11 @@ async fn acknowledged_records_survive_loss_of_each_broker() {
         let from = 100 + id * 200;
         cluster.stop(id).await;
         write(&producer, "t", from..from + 100).await;
-        cluster.come_back(id).await;
+        cluster.restart(id).await;
         in_sync(&client, "t").await;
         cluster.kill(id).await;
         write(&producer, "t", from + 100..from + 200).await;
-        cluster.come_back(id).await;
+        cluster.restart(id).await;
         in_sync(&client, "t").await;
     }
     let mut values = read_all(&client, "t", 3, 700).await;
@@ -116,7 +116,7 @@ async fn voters_reconnect_after_all_addresses_change() {
     for id in 0..3 {
         cluster.kill(id).await;
     }
-    cluster.addrs = own_addresses(3);
+    cluster.addrs = reserve_addresses(3);
     cluster.voters[0] = cluster.addrs[0];
     for id in 0..3 {
         cluster.brokers[id] = Some(cluster.boot(id).await);
@@ -165,9 +165,9 @@ async fn recreates_deleted_topic_after_all_brokers_are_killed() {
     for (_, deleted) in client.admin().delete_topics(&["t".to_owned()]).await.unwrap() {
         deleted.unwrap();
     }
-    let begun = Instant::now();
-    while (0..3).any(|id| cluster.folder(id).join("t-0").exists()) {
-        assert!(begun.elapsed() < TIMEOUT, "a replica of the deleted topic stays");
+    let started = Instant::now();
+    while (0..3).any(|id| cluster.data_dir(id).join("t-0").exists()) {
+        assert!(started.elapsed() < TIMEOUT, "a replica of the deleted topic stays");
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
     for id in 0..3 {

@@ -10,7 +10,7 @@ use protocol::messages::incremental_alter_configs_request::{
 use protocol::messages::{DescribeConfigsRequest, IncrementalAlterConfigsRequest};
 use protocol::{ErrorCode, Str};
 
-use crate::three::Cluster;
+use crate::test_cluster::Cluster;
 use crate::wire::{Conn, start};
 
 const SET: i8 = 0;

@@ -17,23 +17,23 @@ use crate::wire;
 
 const BROKER: i8 = 4;
 const SET: i8 = 0;
-const TRIES: usize = 600;
+const ATTEMPTS: usize = 600;
 
 /// Opens a connection and returns it if the broker accepts it.
-async fn served(broker: &TestBroker) -> Option<TcpStream> {
+async fn try_connect(broker: &TestBroker) -> Option<TcpStream> {
     let mut stream = TcpStream::connect(("127.0.0.1", broker.port())).await.ok()?;
     let request = frame::encode_request(1, None, 0, &ApiVersionsRequest::default()).unwrap();
     stream.write_all(&request).await.ok()?;
     let length = stream.read_u32().await.ok()?;
-    let mut answer = vec![0; length as usize];
-    stream.read_exact(&mut answer).await.ok()?;
+    let mut response = vec![0; length as usize];
+    stream.read_exact(&mut response).await.ok()?;
     Some(stream)
 }
 
 /// Retries until the broker accepts a connection.
-async fn served_soon(broker: &TestBroker) -> TcpStream {
-    for _ in 0..TRIES {
-        if let Some(stream) = served(broker).await {
+async fn connect_with_retry(broker: &TestBroker) -> TcpStream {
+    for _ in 0..ATTEMPTS {
+        if let Some(stream) = try_connect(broker).await {
             return stream;
         }
         tokio::time::sleep(Duration::from_millis(50)).await;
@@ -45,25 +45,25 @@ async fn served_soon(broker: &TestBroker) -> TcpStream {
 async fn limits_connections_per_ip() {
     let broker = TestBroker::start(&[("max.connections.per.ip", "2")]).await;
     let mut conn = broker.connect().await;
-    let second = served(&broker).await.expect("two are allowed");
-    assert!(served(&broker).await.is_none(), "a third one is closed");
+    let second = try_connect(&broker).await.expect("two are allowed");
+    assert!(try_connect(&broker).await.is_none(), "a third one is closed");
     drop(second);
-    let _second = served_soon(&broker).await;
+    let _second = connect_with_retry(&broker).await;
 
     let more = [("max.connections.per.ip.overrides", SET, Some("127.0.0.1:3"))];
     assert_eq!(alter(&mut conn, BROKER, "", &more).await.0, ErrorCode::NONE);
-    let _third = served_soon(&broker).await;
-    assert!(served(&broker).await.is_none(), "a fourth one is closed");
+    let _third = connect_with_retry(&broker).await;
+    assert!(try_connect(&broker).await.is_none(), "a fourth one is closed");
 
-    let nobody = [("max.connections.per.ip", SET, Some("0"))];
-    let both = [nobody[0], ("max.connections.per.ip.overrides", SET, Some(""))];
+    let block_all = [("max.connections.per.ip", SET, Some("0"))];
+    let both = [block_all[0], ("max.connections.per.ip.overrides", SET, Some(""))];
     let (code, message) = alter(&mut conn, BROKER, "", &both).await;
     assert_eq!(code, ErrorCode::INVALID_CONFIG);
     assert!(message.contains("blocks all connections"), "{message}");
 }
 
 /// Produces `text` as one record and returns the fetched batch.
-async fn through(conn: &mut wire::Conn, topic: &str, text: &str) -> Bytes {
+async fn round_trip(conn: &mut wire::Conn, topic: &str, text: &str) -> Bytes {
     let mut batch = BatchBuilder::new(Compression::None);
     batch.append(1, None, Some(text.as_bytes()), &[]).unwrap();
     assert_eq!(conn.produce(topic, batch.build().unwrap()).await.error_code, 0);
@@ -81,7 +81,7 @@ async fn applies_topic_compression_level() {
         for level in [fast, small] {
             let (topic, key) = (format!("{codec}{level}"), format!("compression.{codec}.level"));
             conn.create(&topic, &[("compression.type", codec), (&key, level)]).await;
-            let stored = through(&mut conn, &topic, &text).await;
+            let stored = round_trip(&mut conn, &topic, &text).await;
             assert_eq!(wire::decode(&Records::Bytes(stored.clone())).len(), 1);
             sizes.push(stored.len());
         }
@@ -114,8 +114,8 @@ async fn compressed_offsets_are_reloaded() {
     let mut conn = find(&broker, "g").await;
     assert_eq!(commit_code(&mut conn, &commit("g", None, "t", 7), 9).await, ErrorCode::NONE);
     let request = wire::fetch_request("__consumer_offsets", 0, 0);
-    let mut answer = conn.call(&request, 12).await;
-    let records = answer.responses.remove(0).partitions.remove(0).records;
+    let mut response = conn.call(&request, 12).await;
+    let records = response.responses.remove(0).partitions.remove(0).records;
     let first = batches(records.as_bytes().cloned().unwrap()).next().unwrap().unwrap();
     assert_eq!(first.header().compression().unwrap(), Compression::Zstd);
 
@@ -135,7 +135,7 @@ async fn limits_partitions_per_response() {
         response_partition_limit: 100,
         ..Default::default()
     };
-    let answer = conn.call(&request, 0).await;
-    assert_eq!(answer.topics[0].partitions.len(), 2);
-    assert_eq!(answer.next_cursor.unwrap().partition_index, 2);
+    let response = conn.call(&request, 0).await;
+    assert_eq!(response.topics[0].partitions.len(), 2);
+    assert_eq!(response.next_cursor.unwrap().partition_index, 2);
 }

@@ -57,7 +57,7 @@ impl Member {
     }
 
     /// Returns the error with which a new member is rejected.
-    pub(crate) async fn refusal(broker: &TestBroker, topics: &[&str]) -> ErrorCode {
+    pub(crate) async fn join_error(broker: &TestBroker, topics: &[&str]) -> ErrorCode {
         let mut member = Self::new(broker, "refused").await;
         let topics = topics.iter().map(|topic| Str::copy(topic)).collect();
         let request = ConsumerGroupHeartbeatRequest {
@@ -92,17 +92,17 @@ impl Member {
         &mut self,
         request: &ConsumerGroupHeartbeatRequest,
     ) -> ConsumerGroupHeartbeatResponse {
-        let answer = self.conn.call(request, 1).await;
-        assert_eq!(ErrorCode(answer.error_code), ErrorCode::NONE, "{answer:?}");
-        self.epoch = answer.member_epoch;
-        if let Some(assignment) = &answer.assignment {
+        let response = self.conn.call(request, 1).await;
+        assert_eq!(ErrorCode(response.error_code), ErrorCode::NONE, "{response:?}");
+        self.epoch = response.member_epoch;
+        if let Some(assignment) = &response.assignment {
             let owned = assignment.topic_partitions.iter().map(|topic| TopicPartitions {
                 topic_id: topic.topic_id,
                 partitions: topic.partitions.clone(),
             });
             self.owned = owned.collect();
         }
-        answer
+        response
     }
 
     /// Sends a heartbeat that acknowledges the current assignment.
@@ -239,8 +239,8 @@ async fn new_partitions_and_topics_are_assigned() {
         subscribed_topic_regex: Some("orders-(".into()),
         ..a.request()
     };
-    let refused = a.conn.call(&request, 1).await;
-    assert_eq!(ErrorCode(refused.error_code), ErrorCode::INVALID_REGULAR_EXPRESSION);
+    let rejected = a.conn.call(&request, 1).await;
+    assert_eq!(ErrorCode(rejected.error_code), ErrorCode::INVALID_REGULAR_EXPRESSION);
 }
 
 #[tokio::test]
@@ -256,12 +256,12 @@ async fn rejects_protocol_when_feature_is_disabled() {
         assert_eq!(conn.call(&request, 2).await.error_code, 0);
     };
     level(0, 2).await;
-    assert_eq!(Member::refusal(&broker, &["t"]).await, ErrorCode::UNSUPPORTED_VERSION);
+    assert_eq!(Member::join_error(&broker, &["t"]).await, ErrorCode::UNSUPPORTED_VERSION);
     level(1, 1).await;
-    assert_eq!(Member::refusal(&broker, &["t"]).await, ErrorCode::NONE);
+    assert_eq!(Member::join_error(&broker, &["t"]).await, ErrorCode::NONE);
 
     let classic = TestBroker::start(&[("group.coordinator.rebalance.protocols", "classic")]).await;
-    assert_eq!(Member::refusal(&classic, &["t"]).await, ErrorCode::UNSUPPORTED_VERSION);
+    assert_eq!(Member::join_error(&classic, &["t"]).await, ErrorCode::UNSUPPORTED_VERSION);
 }
 
 #[tokio::test]
@@ -278,25 +278,25 @@ async fn supports_per_group_configs() {
         (set(SESSION, "60001"), ErrorCode::INVALID_CONFIG),
         (set("retention.ms", "1"), ErrorCode::INVALID_CONFIG),
     ];
-    for (changes, want) in table {
+    for (changes, expected) in table {
         let (code, message) = alter(&mut conn, GROUP_RESOURCE, GROUP, &changes).await;
-        assert_eq!(code, want, "{message}");
+        assert_eq!(code, expected, "{message}");
     }
-    let asked = DescribeConfigsResource {
+    let requested = DescribeConfigsResource {
         resource_type: GROUP_RESOURCE,
         resource_name: GROUP.into(),
         ..Default::default()
     };
     let request = DescribeConfigsRequest {
-        resources: vec![asked],
+        resources: vec![requested],
         include_synonyms: true,
         ..Default::default()
     };
     let configs = conn.call(&request, 4).await.results.remove(0).configs;
-    let shown =
+    let listed =
         |at: usize| (&*configs[at].name, configs[at].value.as_deref(), configs[at].config_source);
-    assert_eq!((configs.len(), shown(1)), (17, (HEARTBEAT, Some("20"), 8)));
-    assert_eq!(shown(2), (SESSION, Some("45000"), 5));
+    assert_eq!((configs.len(), listed(1)), (17, (HEARTBEAT, Some("20"), 8)));
+    assert_eq!(listed(2), (SESSION, Some("45000"), 5));
     assert_eq!(configs[1].synonyms[1].name, "group.consumer.heartbeat.interval.ms");
     let request = ListConfigResourcesRequest { resource_types: vec![GROUP_RESOURCE] };
     assert_eq!(conn.call(&request, 1).await.config_resources[0].resource_name, GROUP);

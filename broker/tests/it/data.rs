@@ -12,7 +12,7 @@ use protocol::records::{BatchBuilder, Compression};
 use crate::wire::*;
 
 #[tokio::test]
-async fn pipelined_requests_are_answered_in_order() {
+async fn responds_to_pipelined_requests_in_order() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
@@ -49,7 +49,7 @@ async fn large_reads_from_log_file_are_complete() {
 }
 
 #[tokio::test]
-async fn the_first_batch_is_returned_even_above_the_limits() {
+async fn returns_first_batch_even_above_limits() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
@@ -76,7 +76,7 @@ async fn log_append_time_uses_broker_clock() {
 }
 
 #[tokio::test]
-async fn the_topics_compression_is_applied() {
+async fn applies_topic_compression() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
@@ -104,9 +104,9 @@ async fn rejects_invalid_batches_with_specific_errors() {
     assert_eq!(corrupt.error_code, ErrorCode::CORRUPT_MESSAGE.0);
     let mut keyless = BatchBuilder::new(Compression::Lz4);
     keyless.append(1, None, Some(b"v"), &[]).unwrap();
-    let refused = conn.produce("compacted", keyless.build().unwrap()).await;
-    assert_eq!(refused.error_code, ErrorCode::INVALID_RECORD.0);
-    assert_eq!(refused.record_errors[0].batch_index, 0);
+    let rejected = conn.produce("compacted", keyless.build().unwrap()).await;
+    assert_eq!(rejected.error_code, ErrorCode::INVALID_RECORD.0);
+    assert_eq!(rejected.record_errors[0].batch_index, 0);
     let good = conn.produce(TOPIC, batch(&["x"])).await;
     assert_eq!((good.error_code, good.base_offset), (0, 0));
 }
@@ -118,7 +118,7 @@ async fn deleted_records_stay_deleted() {
     let mut conn = Conn::to(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
     conn.produce(TOPIC, batch(&["a", "b", "c"])).await;
-    for (offset, want_code, want_low) in
+    for (offset, expected_code, expected_low) in
         [(2, ErrorCode::NONE, 2), (1, ErrorCode::NONE, 2), (4, ErrorCode::OFFSET_OUT_OF_RANGE, -1)]
     {
         let partition = DeleteRecordsPartition { partition_index: 0, offset };
@@ -126,7 +126,10 @@ async fn deleted_records_stay_deleted() {
         let request = DeleteRecordsRequest { topics: vec![topic], timeout_ms: LONG_MS };
         let response = conn.call(1, &request).await;
         let partition = &response.topics[0].partitions[0];
-        assert_eq!((partition.error_code, partition.low_watermark), (want_code.0, want_low));
+        assert_eq!(
+            (partition.error_code, partition.low_watermark),
+            (expected_code.0, expected_low)
+        );
     }
     let early = conn.fetch(TOPIC, 1).await;
     assert_eq!(early.error_code, ErrorCode::OFFSET_OUT_OF_RANGE.0);
@@ -150,12 +153,12 @@ async fn returns_leader_epoch_end_offsets() {
         }
         conn.produce(TOPIC, batch(&["a", "b"])).await;
         epochs.push(conn.offset(TOPIC, -1).await.leader_epoch);
-        let ask = |epoch| OffsetForLeaderPartition {
+        let call_controller = |epoch| OffsetForLeaderPartition {
             leader_epoch: epoch,
             current_leader_epoch: -1,
             ..Default::default()
         };
-        let partitions = epochs.iter().map(|epoch| ask(*epoch)).collect();
+        let partitions = epochs.iter().map(|epoch| call_controller(*epoch)).collect();
         let topics = vec![OffsetForLeaderTopic { topic: TOPIC.into(), partitions }];
         let request = OffsetForLeaderEpochRequest { topics, ..Default::default() };
         let response = conn.call(4, &request).await;

@@ -8,14 +8,14 @@ use protocol::messages::{DeleteRecordsRequest, ListOffsetsRequest, MetadataReque
 
 use crate::cluster::create;
 use crate::support::Conn;
-use crate::three::Cluster;
+use crate::test_cluster::Cluster;
 
 /// Polls broker `through` until it reports a leader.
 async fn leader(cluster: &Cluster, through: usize) -> usize {
     let request = MetadataRequest { topics: None, ..Default::default() };
     loop {
-        let answer = Conn::to(cluster.addrs[through]).await.call(&request, 12).await;
-        let partition = answer.topics.first().and_then(|topic| topic.partitions.first());
+        let response = Conn::to(cluster.addrs[through]).await.call(&request, 12).await;
+        let partition = response.topics.first().and_then(|topic| topic.partitions.first());
         if let Some(leader) = partition.and_then(|p| usize::try_from(p.leader_id).ok()) {
             return leader;
         }
@@ -33,8 +33,8 @@ async fn delete(
     let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset }];
     let topics = vec![DeleteRecordsTopic { name: "t".into(), partitions }];
     let request = DeleteRecordsRequest { topics, timeout_ms };
-    let answer = Conn::to(cluster.addrs[broker]).await.call(&request, 2).await;
-    let partition = &answer.topics[0].partitions[0];
+    let response = Conn::to(cluster.addrs[broker]).await.call(&request, 2).await;
+    let partition = &response.topics[0].partitions[0];
     (ErrorCode(partition.error_code), partition.low_watermark)
 }
 
@@ -45,8 +45,8 @@ async fn start(cluster: &Cluster, broker: usize) -> i64 {
         ListOffsetsPartition { partition_index: 0, current_leader_epoch: -1, timestamp: -2 };
     let topics = vec![ListOffsetsTopic { name: "t".into(), partitions: vec![partition] }];
     let request = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() };
-    let answer = Conn::to(cluster.addrs[broker]).await.call(&request, 7).await;
-    answer.topics[0].partitions[0].offset
+    let response = Conn::to(cluster.addrs[broker]).await.call(&request, 7).await;
+    response.topics[0].partitions[0].offset
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -71,6 +71,6 @@ async fn acknowledged_deletion_survives_leader_change() {
     assert_eq!(start(&cluster, next).await, 4);
     // The request does not wait for the dead broker.
     assert_eq!(delete(&cluster, next, 7, 30_000).await, (ErrorCode::NONE, 7));
-    cluster.come_back(first).await;
+    cluster.restart(first).await;
     cluster.end().await;
 }

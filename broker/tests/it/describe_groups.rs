@@ -17,9 +17,9 @@ async fn describes_duplicate_group_once() {
     let consumer = ConsumerGroupDescribeRequest { group_ids: ids(), ..Default::default() };
     let streams = StreamsGroupDescribeRequest { group_ids: ids(), ..Default::default() };
     let described: [String; 3] = [
-        conn.call(&classic, 5).await.groups.iter().map(|of| &*of.group_id).collect(),
-        conn.call(&consumer, 0).await.groups.iter().map(|of| &*of.group_id).collect(),
-        conn.call(&streams, 0).await.groups.iter().map(|of| &*of.group_id).collect(),
+        conn.call(&classic, 5).await.groups.iter().map(|item| &*item.group_id).collect(),
+        conn.call(&consumer, 0).await.groups.iter().map(|item| &*item.group_id).collect(),
+        conn.call(&streams, 0).await.groups.iter().map(|item| &*item.group_id).collect(),
     ];
     assert_eq!(described, ["bac"; 3]);
 }

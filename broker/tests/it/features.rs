@@ -4,8 +4,8 @@ use protocol::messages::UpdateFeaturesRequest;
 use protocol::messages::update_features_request::FeatureUpdateKey;
 use quorum::features::{SUPPORTED, supported};
 
-use crate::cluster_protocol::{ask, connect};
-use crate::three::Cluster;
+use crate::cluster_protocol::{call_controller, connect};
+use crate::test_cluster::Cluster;
 
 /// A lossless downgrade.
 const SAFE_DOWNGRADE: i8 = 2;
@@ -14,7 +14,7 @@ const SAFE_DOWNGRADE: i8 = 2;
 async fn features_are_raised_to_the_highest_levels() {
     let cluster = Cluster::start(3).await;
     let levels = async || {
-        let (status, body) = ask(&cluster, "GET", "/safety/features").await;
+        let (status, body) = call_controller(&cluster, "GET", "/safety/features").await;
         assert_eq!(status, 200, "{body}");
         body
     };
@@ -33,14 +33,14 @@ async fn features_are_raised_to_the_highest_levels() {
             ..Default::default()
         });
     let request = UpdateFeaturesRequest { feature_updates: off.into(), ..Default::default() };
-    let answer = connect(&cluster, 0).await.call(&request, 2).await;
-    assert_eq!(answer.error_code, 0, "{:?}", answer.error_message);
+    let response = connect(&cluster, 0).await.call(&request, 2).await;
+    assert_eq!(response.error_code, 0, "{:?}", response.error_message);
     let old = levels().await;
     let highest = supported("transaction.version").unwrap().max;
     let expected = format!(r#"{{"name":"transaction.version","level":0,"highest":{highest}}}"#);
     assert!(old.contains(&expected), "{old}");
     for _ in 0..2 {
-        let (status, body) = ask(&cluster, "POST", "/safety/features").await;
+        let (status, body) = call_controller(&cluster, "POST", "/safety/features").await;
         assert_eq!(status, 200, "{body}");
         assert_eq!(levels().await, new);
     }

@@ -7,8 +7,8 @@ use protocol::messages::create_topics_request::{CreatableReplicaAssignment, Crea
 use protocol::messages::fetch_request::{FetchPartition, ReplicaState};
 use protocol::messages::{CreateTopicsRequest, FetchRequest, FetchResponse, MetadataRequest};
 
-use crate::cluster_protocol::{SOON, Topic, connect, fetch, fetch_of, topic};
-use crate::three::Cluster;
+use crate::cluster_protocol::{TIMEOUT, Topic, connect, fetch, fetch_request, topic};
+use crate::test_cluster::Cluster;
 
 /// Epoch of a sessionless fetch.
 const NO_SESSION: i32 = -1;
@@ -28,22 +28,22 @@ async fn replicated() -> (Cluster, Topic, usize) {
 /// Builds a fetch from offset 0 on behalf of `follower`.
 fn fetch_as(follower: usize, topic: &Topic, session_epoch: i32) -> FetchRequest {
     let replica_state = ReplicaState { replica_id: follower as i32, replica_epoch: -1 };
-    FetchRequest { replica_state, session_epoch, max_wait_ms: 0, ..fetch_of(topic, 0) }
+    FetchRequest { replica_state, session_epoch, max_wait_ms: 0, ..fetch_request(topic, 0) }
 }
 
 /// Returns whether the leader knows that an in-sync follower has the record, judging by whether it
 /// redirects consumers there.
-async fn is_known_to_hold(cluster: &Cluster, topic: &Topic, follower: usize) -> bool {
+async fn is_preferred_replica(cluster: &Cluster, topic: &Topic, follower: usize) -> bool {
     let rack_id = format!("rack-{follower}").into();
-    let request = FetchRequest { rack_id, max_wait_ms: 0, ..fetch_of(topic, 1) };
+    let request = FetchRequest { rack_id, max_wait_ms: 0, ..fetch_request(topic, 1) };
     let (_, data) = fetch(cluster, topic.leader, &request).await;
     data.preferred_read_replica == follower as i32
 }
 
 async fn until(cluster: &Cluster, topic: &Topic, follower: usize, holds: bool) {
-    let begun = Instant::now();
-    while is_known_to_hold(cluster, topic, follower).await != holds {
-        assert!(begun.elapsed() < SOON, "the leader never knows what the follower has");
+    let started = Instant::now();
+    while is_preferred_replica(cluster, topic, follower).await != holds {
+        assert!(started.elapsed() < TIMEOUT, "the leader never knows what the follower has");
     }
 }
 
@@ -53,7 +53,7 @@ async fn stale_fetch_does_not_update_follower_state() {
     // A fetch abandoned before the append and handled after it.
     let (response, data) = fetch(&cluster, topic.leader, &fetch_as(follower, &topic, 0)).await;
     assert!(response.session_id > 0 && !data.records.is_empty());
-    assert!(is_known_to_hold(&cluster, &topic, follower).await);
+    assert!(is_preferred_replica(&cluster, &topic, follower).await);
     cluster.end().await;
 }
 
@@ -73,9 +73,9 @@ async fn session_tracks_follower_from_second_fetch_until_replaced() {
     let waiting = tokio::spawn(async move { conn.call(&next, 17).await });
     until(&cluster, &topic, follower, false).await;
     fetch(&cluster, topic.leader, &FetchRequest { session_id, ..begin }).await;
-    let answer = tokio::time::timeout(SOON, waiting).await;
-    let answer = answer.expect("a fetch waits on in a session that was replaced").unwrap();
-    assert_eq!((ErrorCode(answer.error_code), answer.responses.len()), (ErrorCode::NONE, 0));
+    let response = tokio::time::timeout(TIMEOUT, waiting).await;
+    let response = response.expect("a fetch waits on in a session that was replaced").unwrap();
+    assert_eq!((ErrorCode(response.error_code), response.responses.len()), (ErrorCode::NONE, 0));
     cluster.end().await;
 }
 
@@ -95,12 +95,12 @@ async fn two_partitions(cluster: &Cluster) {
     let request =
         CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
     let mut conn = connect(cluster, 0).await;
-    let answer = conn.call(&request, 7).await;
-    assert_eq!(ErrorCode(answer.topics[0].error_code), ErrorCode::NONE);
+    let response = conn.call(&request, 7).await;
+    assert_eq!(ErrorCode(response.topics[0].error_code), ErrorCode::NONE);
     for partition in [0, 0, 1, 1] {
-        let begun = Instant::now();
+        let started = Instant::now();
         while conn.produce("two", partition, "v").await != ErrorCode::NONE {
-            assert!(begun.elapsed() < SOON, "the leader never leads");
+            assert!(started.elapsed() < TIMEOUT, "the leader never leads");
         }
     }
 }
@@ -117,7 +117,7 @@ async fn partition_omitted_from_full_response_comes_first_in_next() {
     let mut conn = connect(&cluster, 0).await;
     let request = MetadataRequest { topics: None, ..Default::default() };
     let id = conn.call(&request, 12).await.topics[0].topic_id;
-    let wanted = |partition, fetch_offset| FetchPartition {
+    let fetch_partition = |partition, fetch_offset| FetchPartition {
         partition,
         fetch_offset,
         partition_max_bytes: 1_000_000,
@@ -125,11 +125,11 @@ async fn partition_omitted_from_full_response_comes_first_in_next() {
     };
     let mut request = fetch_as(1, &Topic { id, leader: 0, leader_epoch: 0 }, 0);
     request.max_bytes = 1;
-    request.topics[0].partitions = vec![wanted(0, 0), wanted(1, 0)];
+    request.topics[0].partitions = vec![fetch_partition(0, 0), fetch_partition(1, 0)];
     let first = conn.call(&request, 17).await;
     assert_eq!(with_records(&first), [0]);
     (request.session_id, request.session_epoch) = (first.session_id, 1);
-    request.topics[0].partitions = vec![wanted(0, 1)];
+    request.topics[0].partitions = vec![fetch_partition(0, 1)];
     assert_eq!(with_records(&conn.call(&request, 17).await), [1]);
     cluster.end().await;
 }
@@ -138,7 +138,7 @@ async fn partition_omitted_from_full_response_comes_first_in_next() {
 async fn follower_rejoins_isr_after_late_fetch() {
     let (cluster, topic, follower) = replicated().await;
     fetch(&cluster, topic.leader, &fetch_as(follower, &topic, NO_SESSION)).await;
-    assert!(!is_known_to_hold(&cluster, &topic, follower).await);
+    assert!(!is_preferred_replica(&cluster, &topic, follower).await);
     until(&cluster, &topic, follower, true).await;
     cluster.end().await;
 }

@@ -60,21 +60,21 @@ impl Classic {
     }
 
     fn sync(&self, joined: &JoinGroupResponse) -> SyncGroupRequest {
-        let assignment = |of: &Str| SyncGroupRequestAssignment {
-            member_id: of.clone(),
-            assignment: everything(),
+        let assignment = |item: &Str| SyncGroupRequestAssignment {
+            member_id: item.clone(),
+            assignment: full_assignment(),
         };
         SyncGroupRequest {
             group_id: GROUP.into(),
             generation_id: joined.generation_id,
             member_id: self.id.clone(),
-            assignments: joined.members.iter().map(|of| assignment(&of.member_id)).collect(),
+            assignments: joined.members.iter().map(|item| assignment(&item.member_id)).collect(),
             ..Default::default()
         }
     }
 }
 
-fn everything() -> Bytes {
+fn full_assignment() -> Bytes {
     let all = TopicPartition { topic: TOPIC.into(), partitions: (0..PARTITIONS).collect() };
     let assignment =
         ConsumerProtocolAssignment { assigned_partitions: vec![all], ..Default::default() };
@@ -93,16 +93,16 @@ fn partitions(assignment: Bytes) -> Vec<i32> {
 
 #[tokio::test]
 async fn members_migrate_one_by_one_and_back() {
-    change_and_back("bidirectional").await;
+    migrate_and_revert("bidirectional").await;
 }
 
 /// The group keeps its protocol.
 #[tokio::test]
 async fn members_consume_all_partitions_when_downgrade_is_disabled() {
-    change_and_back("upgrade").await;
+    migrate_and_revert("upgrade").await;
 }
 
-async fn change_and_back(policy: &str) {
+async fn migrate_and_revert(policy: &str) {
     let configs = [
         ("group.consumer.assignment.interval.ms", "0"),
         ("group.consumer.migration.policy", policy),
@@ -119,7 +119,7 @@ async fn change_and_back(policy: &str) {
         old.beat().await;
         new.beat().await;
     }
-    let theirs: Vec<i32> = new.owned.iter().flat_map(|of| of.partitions.clone()).collect();
+    let theirs: Vec<i32> = new.owned.iter().flat_map(|item| item.partitions.clone()).collect();
     assert!(old.owned.iter().all(|partition| !theirs.contains(partition)));
 
     new.leave().await;
@@ -137,6 +137,6 @@ async fn policy_can_disable_migration() {
     broker.create(&[(TOPIC, PARTITIONS)]).await;
     let mut old = Classic::new(&broker).await;
     old.join().await;
-    assert_eq!(Member::refusal(&broker, &[TOPIC]).await, ErrorCode::GROUP_ID_NOT_FOUND);
+    assert_eq!(Member::join_error(&broker, &[TOPIC]).await, ErrorCode::GROUP_ID_NOT_FOUND);
     old.beat().await;
 }

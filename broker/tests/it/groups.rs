@@ -169,7 +169,7 @@ pub(crate) async fn fetched(conn: &mut Conn, group: &str, topic: &str) -> (i64, 
 }
 
 #[tokio::test]
-async fn two_members_share_the_work() {
+async fn two_members_share_partitions() {
     let broker = TestBroker::start(&[]).await;
     let (mut a, mut b) = (find(&broker, "g").await, broker.connect().await);
     let alone = join_alone(&mut a, "g", &["t"]).await;
@@ -274,9 +274,9 @@ async fn offsets_are_committed_and_fetched_in_every_version() {
         }
     }
     for version in 8..=*OffsetFetchRequest::VERSIONS.end() {
-        let topics = |wanted| OffsetFetchRequestTopics {
+        let topics = |topic_id| OffsetFetchRequestTopics {
             name: "t".into(),
-            topic_id: wanted,
+            topic_id,
             partition_indexes: vec![0],
         };
         let group = |id: &'static str, topics| OffsetFetchRequestGroup {
@@ -315,14 +315,14 @@ async fn rejects_invalid_commits() {
     );
 
     let wrong_generation = JoinGroupResponse { generation_id: 7, ..joined.clone() };
-    let stranger = JoinGroupResponse { member_id: "x".into(), ..joined.clone() };
+    let unknown = JoinGroupResponse { member_id: "x".into(), ..joined.clone() };
     let mut long = commit("g", Some(&joined), "t", 6);
     long.topics[0].partitions[0].committed_metadata = Some("01234567890".into());
     let mut other_partition = commit("g", Some(&joined), "t", 6);
     other_partition.topics[0].partitions[0].partition_index = 1;
     let table = [
         (commit("g", Some(&wrong_generation), "t", 6), ErrorCode::ILLEGAL_GENERATION),
-        (commit("g", Some(&stranger), "t", 6), ErrorCode::UNKNOWN_MEMBER_ID),
+        (commit("g", Some(&unknown), "t", 6), ErrorCode::UNKNOWN_MEMBER_ID),
         (commit("g", None, "t", 6), ErrorCode::UNKNOWN_MEMBER_ID),
         (commit("g", Some(&joined), "nope", 6), ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
         (other_partition, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
@@ -330,8 +330,8 @@ async fn rejects_invalid_commits() {
         (commit("new", Some(&joined), "t", 6), ErrorCode::GROUP_ID_NOT_FOUND),
     ];
     find(&broker, "new").await;
-    for (request, want) in table {
-        assert_eq!(commit_code(&mut conn, &request, 9).await, want, "{request:?}");
+    for (request, expected) in table {
+        assert_eq!(commit_code(&mut conn, &request, 9).await, expected, "{request:?}");
     }
     assert_eq!(fetched(&mut conn, "g", "t").await, (5, Some("note".into()), 3));
 }
@@ -374,9 +374,12 @@ async fn groups_are_listed_described_and_deleted() {
     }
     assert_eq!(
         list(&mut conn, &[], &[]).await,
-        BTreeMap::from([("busy", "Stable"), ("simple", "Empty")].map(own))
+        BTreeMap::from([("busy", "Stable"), ("simple", "Empty")].map(to_owned_pair))
     );
-    assert_eq!(list(&mut conn, &["empty"], &[]).await, BTreeMap::from([own(("simple", "Empty"))]));
+    assert_eq!(
+        list(&mut conn, &["empty"], &[]).await,
+        BTreeMap::from([to_owned_pair(("simple", "Empty"))])
+    );
     assert_eq!(list(&mut conn, &[], &["consumer"]).await, BTreeMap::new());
     for version in DescribeGroupsRequest::VERSIONS {
         let groups = vec!["busy".into(), "nobody".into()];
@@ -414,10 +417,13 @@ async fn groups_are_listed_described_and_deleted() {
     let mut conn = find(&broker, "simple").await;
     find(&broker, "busy").await;
     assert_eq!(fetched(&mut conn, "simple", "t").await.0, -1, "deleted permanently");
-    assert_eq!(list(&mut conn, &[], &[]).await, BTreeMap::from([own(("busy", "Stable"))]));
+    assert_eq!(
+        list(&mut conn, &[], &[]).await,
+        BTreeMap::from([to_owned_pair(("busy", "Stable"))])
+    );
 }
 
-fn own((id, state): (&str, &str)) -> (String, String) {
+fn to_owned_pair((id, state): (&str, &str)) -> (String, String) {
     (id.to_owned(), state.to_owned())
 }
 
@@ -527,9 +533,9 @@ async fn static_membership_survives_member_and_broker_restarts() {
     let mut conn = find(&broker, "g").await;
     let new = HeartbeatRequest { group_instance_id: Some("one".into()), ..heartbeat("g", &again) };
     assert_eq!(ErrorCode(conn.call(&new, 4).await.error_code), ErrorCode::NONE);
-    let once_more = conn.call(&join_static("g", "", "one"), 9).await;
-    assert_eq!(once_more.generation_id, 1);
-    assert_eq!(&*conn.call(&sync("g", &once_more, &[]), 5).await.assignment, b"mine");
+    let rejoined = conn.call(&join_static("g", "", "one"), 9).await;
+    assert_eq!(rejoined.generation_id, 1);
+    assert_eq!(&*conn.call(&sync("g", &rejoined, &[]), 5).await.assignment, b"mine");
 
     let members = [("one", ErrorCode::NONE), ("two", ErrorCode::UNKNOWN_MEMBER_ID)];
     let leave = LeaveGroupRequest {
@@ -544,8 +550,8 @@ async fn static_membership_survives_member_and_broker_restarts() {
         ..Default::default()
     };
     let left = conn.call(&leave, 5).await;
-    for ((instance, want), got) in members.iter().zip(&left.members) {
-        assert_eq!(ErrorCode(got.error_code), *want, "{instance}");
+    for ((instance, expected), got) in members.iter().zip(&left.members) {
+        assert_eq!(ErrorCode(got.error_code), *expected, "{instance}");
     }
     assert_eq!(list(&mut conn, &[], &[]).await["g"], "Empty");
 }
@@ -568,12 +574,12 @@ async fn handles_concurrent_member_churn() {
                 let joined = join_until_stable(&mut conn, &group).await;
                 let request = commit(&group, Some(&joined), "t", round);
                 let code = commit_code(&mut conn, &request, 9).await;
-                let fine = [
+                let acceptable = [
                     ErrorCode::NONE,
                     ErrorCode::ILLEGAL_GENERATION,
                     ErrorCode::REBALANCE_IN_PROGRESS,
                 ];
-                assert!(fine.contains(&code), "{}", code.name());
+                assert!(acceptable.contains(&code), "{}", code.name());
                 let member_id = joined.member_id;
                 let members = vec![MemberIdentity { member_id, ..Default::default() }];
                 let leave = LeaveGroupRequest {
@@ -591,7 +597,7 @@ async fn handles_concurrent_member_churn() {
     for member in members.collect::<Vec<_>>() {
         member.await.unwrap();
     }
-    let empty = BTreeMap::from([("g0", "Empty"), ("g1", "Empty")].map(own));
+    let empty = BTreeMap::from([("g0", "Empty"), ("g1", "Empty")].map(to_owned_pair));
     assert_eq!(list(&mut conn, &[], &[]).await, empty);
     assert!(fetched(&mut conn, "g0", "t").await.0 < ROUNDS);
 }

@@ -48,7 +48,7 @@ async fn rejects_sequence_gaps_and_stale_epochs() {
     let mut conn = Conn::to(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
     conn.produce(TOPIC, from_producer(7, 3, 0, &["a"])).await;
-    for (epoch, sequence, want) in [
+    for (epoch, sequence, expected) in [
         (3, 2, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER),
         (2, 1, ErrorCode::INVALID_PRODUCER_EPOCH),
         (4, 1, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER),
@@ -56,7 +56,7 @@ async fn rejects_sequence_gaps_and_stale_epochs() {
         (3, 1, ErrorCode::INVALID_PRODUCER_EPOCH),
     ] {
         let response = conn.produce(TOPIC, from_producer(7, epoch, sequence, &["b"])).await;
-        assert_eq!(response.error_code, want.0, "epoch {epoch}, sequence {sequence}");
+        assert_eq!(response.error_code, expected.0, "epoch {epoch}, sequence {sequence}");
     }
     assert_eq!(conn.values(TOPIC, 0).await, ["a", "b"]);
 }

@@ -13,11 +13,11 @@ use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData
 use protocol::records::{BatchBuilder, Compression, IMPORT_ACKS, IMPORT_CONFIG, empty_batches};
 
 use crate::support::{Conn, TestBroker};
-use crate::three::Cluster;
+use crate::test_cluster::Cluster;
 
 const TIMESTAMP_MS: i64 = 1_000;
 /// More than two segments can span.
-const FAR: i64 = 5 << 30;
+const LARGE_GAP: i64 = 5 << 30;
 const RETRY_WAIT: Duration = Duration::from_millis(20);
 
 fn builder(offset: i64, timestamp_ms: i64) -> BatchBuilder {
@@ -51,7 +51,7 @@ pub(crate) async fn import(conn: &mut Conn, topic: &'static str, batches: &[Byte
     ErrorCode(conn.call(&request, 9).await.responses[0].partition_responses[0].error_code)
 }
 
-fn client_of(broker: &TestBroker) -> Client {
+fn client_for(broker: &TestBroker) -> Client {
     Client::new(ClientConfig::new(&format!("127.0.0.1:{}", broker.port())))
 }
 
@@ -92,13 +92,16 @@ async fn offsets(client: &Client) -> Vec<i64> {
 #[tokio::test(flavor = "multi_thread")]
 async fn keeps_offsets_across_large_gaps_and_a_restart() {
     let mut broker = TestBroker::start(&[]).await;
-    create(&client_of(&broker), &[]).await;
-    let mut batches = records(0, &[3, 4, FAR]);
-    batches.extend(empty_batches(FAR + 1..FAR + 10, TIMESTAMP_MS));
+    create(&client_for(&broker), &[]).await;
+    let mut batches = records(0, &[3, 4, LARGE_GAP]);
+    batches.extend(empty_batches(LARGE_GAP + 1..LARGE_GAP + 10, TIMESTAMP_MS));
     assert_eq!(import(&mut broker.connect().await, "t", &batches).await, ErrorCode::NONE);
     broker.restart().await;
-    let (client, mut conn) = (client_of(&broker), broker.connect().await);
-    assert_eq!((offsets(&client).await, end(&client).await), (vec![3, 4, FAR], FAR + 10));
+    let (client, mut conn) = (client_for(&broker), broker.connect().await);
+    assert_eq!(
+        (offsets(&client).await, end(&client).await),
+        (vec![3, 4, LARGE_GAP], LARGE_GAP + 10)
+    );
 
     assert_eq!(conn.produce("t", 0, "early").await, ErrorCode::POLICY_VIOLATION);
     let finish = vec![(IMPORT_CONFIG.to_owned(), ConfigOp::Delete)];
@@ -106,15 +109,15 @@ async fn keeps_offsets_across_large_gaps_and_a_restart() {
     while conn.produce("t", 0, "next").await != ErrorCode::NONE {
         tokio::time::sleep(RETRY_WAIT).await;
     }
-    let late = records(FAR + 11, &[FAR + 11]);
+    let late = records(LARGE_GAP + 11, &[LARGE_GAP + 11]);
     assert_eq!(import(&mut conn, "t", &late).await, ErrorCode::POLICY_VIOLATION);
-    assert_eq!(offsets(&client).await, [3, 4, FAR, FAR + 10]);
+    assert_eq!(offsets(&client).await, [3, 4, LARGE_GAP, LARGE_GAP + 10]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rejects_batches_that_do_not_continue_the_log_or_are_invalid() {
     let broker = TestBroker::start(&[]).await;
-    let (client, mut conn) = (client_of(&broker), broker.connect().await);
+    let (client, mut conn) = (client_for(&broker), broker.connect().await);
     create(&client, &[]).await;
     assert_eq!(import(&mut conn, "t", &records(0, &[0, 1])).await, ErrorCode::NONE);
     let changed = |change: fn(&mut BatchBuilder)| {
@@ -143,7 +146,7 @@ async fn rejects_batches_that_do_not_continue_the_log_or_are_invalid() {
 #[tokio::test(flavor = "multi_thread")]
 async fn keeps_timestamps_regardless_of_topic_configs() {
     let broker = TestBroker::start(&[]).await;
-    let client = client_of(&broker);
+    let client = client_for(&broker);
     let configs = [
         ("message.timestamp.type", "LogAppendTime"),
         ("message.timestamp.before.max.ms", "1"),
@@ -163,12 +166,12 @@ async fn compacts_across_large_gaps() {
         ("log.cleaner.dedupe.buffer.size", "2097152"),
     ];
     let broker = TestBroker::start(&cleaner).await;
-    let client = client_of(&broker);
+    let client = client_for(&broker);
     create(&client, &[("cleanup.policy", "compact"), ("max.compaction.lag.ms", "1")]).await;
-    let batches = records(0, &[1, FAR, 2 * FAR]);
+    let batches = records(0, &[1, LARGE_GAP, 2 * LARGE_GAP]);
     assert_eq!(import(&mut broker.connect().await, "t", &batches).await, ErrorCode::NONE);
     let compacted = async {
-        while offsets(&client).await != [2 * FAR] {
+        while offsets(&client).await != [2 * LARGE_GAP] {
             tokio::time::sleep(RETRY_WAIT).await;
         }
     };
@@ -192,21 +195,22 @@ async fn import_at_leader(cluster: &Cluster, former: Option<usize>, batches: &[B
 async fn follower_continues_the_import_after_the_leader_crashes() {
     let mut cluster = Cluster::start(3).await;
     create(&cluster.client(), &[]).await;
-    let acknowledged = records(0, &[5, FAR]);
+    let acknowledged = records(0, &[5, LARGE_GAP]);
     let first = import_at_leader(&cluster, None, &acknowledged).await;
     cluster.kill(first).await;
-    let second = import_at_leader(&cluster, Some(first), &records(FAR + 1, &[FAR + 7])).await;
+    let second =
+        import_at_leader(&cluster, Some(first), &records(LARGE_GAP + 1, &[LARGE_GAP + 7])).await;
     let retry = import(&mut Conn::to(cluster.addrs[second]).await, "t", &acknowledged).await;
     assert_eq!(retry, ErrorCode::OFFSET_OUT_OF_RANGE);
 
     // The crashed broker must recover and catch up for the next write to have two replicas.
-    cluster.come_back(first).await;
+    cluster.restart(first).await;
     let (admin, names) = (cluster.client().admin(), ["t".to_owned()]);
     while admin.describe_topics(&names).await.unwrap()[0].partitions[0].isr.len() < 3 {
         tokio::time::sleep(RETRY_WAIT).await;
     }
     cluster.kill(second).await;
-    import_at_leader(&cluster, Some(second), &records(FAR + 8, &[FAR + 9])).await;
-    assert_eq!(offsets(&cluster.client()).await, [5, FAR, FAR + 7, FAR + 9]);
+    import_at_leader(&cluster, Some(second), &records(LARGE_GAP + 8, &[LARGE_GAP + 9])).await;
+    assert_eq!(offsets(&cluster.client()).await, [5, LARGE_GAP, LARGE_GAP + 7, LARGE_GAP + 9]);
     cluster.end().await;
 }

@@ -19,9 +19,9 @@ use storage::disk::OsDisk;
 use tempfile::TempDir;
 
 use crate::cluster::create;
-use crate::support::{Conn, own_addresses};
+use crate::support::{Conn, reserve_addresses};
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Builds a config as the operator does: the initial voter stays listed, and the others are
 /// discovered through a shared address.
@@ -39,58 +39,58 @@ fn config(dir: &TempDir, addrs: &[SocketAddr], id: usize) -> BrokerConfig {
 
 async fn start(config: BrokerConfig) -> BrokerHandle {
     let broker = Broker::start(config).await.unwrap();
-    tokio::time::timeout(SOON, broker.ready()).await.expect("it is never ready").unwrap();
+    tokio::time::timeout(TIMEOUT, broker.ready()).await.expect("it is never ready").unwrap();
     broker
 }
 
-async fn quorum(through: SocketAddr) -> Quorum {
+async fn quorum(bootstrap: SocketAddr) -> Quorum {
     let partitions = vec![PartitionData { partition_index: 0 }];
     let topics = vec![TopicData { topic_name: "__cluster_metadata".into(), partitions }];
-    let answer = Conn::to(through).await.call(&DescribeQuorumRequest { topics }, 2).await;
-    answer.topics[0].partitions[0].clone()
+    let response = Conn::to(bootstrap).await.call(&DescribeQuorumRequest { topics }, 2).await;
+    response.topics[0].partitions[0].clone()
 }
 
-async fn until_done(what: &str, mut call: impl AsyncFnMut() -> i16, done: ErrorCode) {
-    let begun = Instant::now();
+async fn retry_until(description: &str, mut call: impl AsyncFnMut() -> i16, done: ErrorCode) {
+    let started = Instant::now();
     loop {
         let code = ErrorCode(call().await);
         if code == ErrorCode::NONE || code == done {
             return;
         }
-        assert!(begun.elapsed() < SOON, "{what}: {code:?}");
+        assert!(started.elapsed() < TIMEOUT, "{description}: {code:?}");
     }
 }
 
 /// Replaces voter 0 with voter 1.
-async fn hand_the_vote_over(addrs: &[SocketAddr]) {
+async fn replace_voter(addrs: &[SocketAddr]) {
     let before = quorum(addrs[0]).await;
     let all = before.current_voters.iter().chain(&before.observers);
-    let folders: Vec<(i32, Uuid)> = all.map(|r| (r.replica_id, r.replica_directory_id)).collect();
-    let folder = |id: i32| folders.iter().find(|(of, _)| *of == id).unwrap().1;
+    let dirs: Vec<(i32, Uuid)> = all.map(|r| (r.replica_id, r.replica_directory_id)).collect();
+    let dir = |id: i32| dirs.iter().find(|(item, _)| *item == id).unwrap().1;
     let (add, remove) = (
         AddRaftVoterRequest {
             voter_id: 1,
             cluster_id: None,
-            voter_directory_id: folder(1),
+            voter_directory_id: dir(1),
             ..Default::default()
         },
-        RemoveRaftVoterRequest { cluster_id: None, voter_id: 0, voter_directory_id: folder(0) },
+        RemoveRaftVoterRequest { cluster_id: None, voter_id: 0, voter_directory_id: dir(0) },
     );
     let call = async || Conn::to(addrs[1]).await.call(&add, 0).await.error_code;
-    until_done("add", call, ErrorCode::DUPLICATE_VOTER).await;
+    retry_until("add", call, ErrorCode::DUPLICATE_VOTER).await;
     let call = async || Conn::to(addrs[1]).await.call(&remove, 0).await.error_code;
-    until_done("remove", call, ErrorCode::VOTER_NOT_FOUND).await;
+    retry_until("remove", call, ErrorCode::VOTER_NOT_FOUND).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn initial_voter_rejoins_grown_cluster_with_empty_disk() {
-    let addrs = own_addresses(2);
+    let addrs = reserve_addresses(2);
     let dirs = [TempDir::new().unwrap(), TempDir::new().unwrap()];
     let first = start(config(&dirs[0], &addrs, 0)).await;
     let second = start(config(&dirs[1], &addrs, 1)).await;
     let client = Client::new(ClientConfig::new(&addrs[1].to_string()));
     create(&client, "kept", 1).await;
-    hand_the_vote_over(&addrs).await;
+    replace_voter(&addrs).await;
     first.abort().await;
 
     // The node joins whether or not it is configured to, because the others respond.
@@ -100,8 +100,8 @@ async fn initial_voter_rejoins_grown_cluster_with_empty_disk() {
         let first = start(config).await;
         let seen = quorum(addrs[0]).await;
         assert_eq!((seen.leader_id, seen.current_voters.len()), (1, 1), "{seen:?}");
-        let through_it = Client::new(ClientConfig::new(&addrs[0].to_string()));
-        let topics = through_it.admin().describe_topics(&["kept".to_owned()]).await.unwrap();
+        let client = Client::new(ClientConfig::new(&addrs[0].to_string()));
+        let topics = client.admin().describe_topics(&["kept".to_owned()]).await.unwrap();
         assert_eq!(topics[0].partitions.len(), 1, "{topics:?}");
         first.abort().await;
     }
@@ -111,12 +111,12 @@ async fn initial_voter_rejoins_grown_cluster_with_empty_disk() {
 /// Two of five voters never started. The quorum tolerates no failure until they are removed.
 #[tokio::test(flavor = "multi_thread")]
 async fn removes_voter_that_never_started() {
-    let addrs = own_addresses(5);
+    let addrs = reserve_addresses(5);
     let dirs = [0; 3].map(|_| TempDir::new().unwrap());
     let voters = (0..).zip(&addrs).map(|(id, addr): (i32, _)| format!("{id}@{addr}"));
     let voters = voters.collect::<Vec<_>>().join(",");
-    let of = |id: usize| config(&dirs[id], &addrs, id).with("controller.quorum.voters", &voters);
-    let (first, second, third) = tokio::join!(start(of(0)), start(of(1)), start(of(2)));
+    let item = |id: usize| config(&dirs[id], &addrs, id).with("controller.quorum.voters", &voters);
+    let (first, second, third) = tokio::join!(start(item(0)), start(item(1)), start(item(2)));
     let remove = |voter_id| RemoveRaftVoterRequest {
         cluster_id: None,
         voter_id,
@@ -129,7 +129,7 @@ async fn removes_voter_that_never_started() {
         let missing = before.iter().find(|voter| voter.replica_id == id).unwrap();
         assert_eq!(missing.replica_directory_id, Uuid::ZERO, "{before:?}");
         let call = async || Conn::to(addrs[0]).await.call(&remove(id), 0).await.error_code;
-        until_done("remove", call, ErrorCode::VOTER_NOT_FOUND).await;
+        retry_until("remove", call, ErrorCode::VOTER_NOT_FOUND).await;
         assert_eq!(quorum(addrs[0]).await.current_voters.len(), left);
     }
     for broker in [first, second, third] {
@@ -144,12 +144,12 @@ fn compact(dir: &TempDir, voters: &VoterSet) {
     assert!(log.compact_committed(&image, Some(voters), 0).unwrap(), "there is nothing in the log");
 }
 
-async fn until_known(topic: &str, through: SocketAddr) {
+async fn wait_for_topic(topic: &str, bootstrap: SocketAddr) {
     let name = Some(Str::copy(topic));
     let topics = Some(vec![MetadataRequestTopic { name, ..Default::default() }]);
     let request = MetadataRequest { topics, ..Default::default() };
-    let call = async || Conn::to(through).await.call(&request, 12).await.topics[0].error_code;
-    until_done("metadata", call, ErrorCode::NONE).await;
+    let call = async || Conn::to(bootstrap).await.call(&request, 12).await.topics[0].error_code;
+    retry_until("metadata", call, ErrorCode::NONE).await;
 }
 
 /// A recreated container has a new name and address. Broker 1's metadata and config point to the
@@ -157,25 +157,25 @@ async fn until_known(topic: &str, through: SocketAddr) {
 #[tokio::test(flavor = "multi_thread")]
 async fn rediscovers_leader_after_address_change() {
     for with_snapshot in [false, true] {
-        let addrs = own_addresses(3);
+        let addrs = reserve_addresses(3);
         let dirs = [0; 2].map(|_| TempDir::new().unwrap());
         let servers = addrs[2].to_string();
-        let of = |id| {
+        let item = |id| {
             config(&dirs[id], &addrs, id).with("controller.quorum.bootstrap.servers", &servers)
         };
-        let first = start(of(0)).await;
-        let mut second = start(of(1)).await;
+        let first = start(item(0)).await;
+        let mut second = start(item(1)).await;
         let voter = quorum(addrs[0]).await.current_voters[0].clone();
         let voter = Voter { id: voter.replica_id, directory_id: voter.replica_directory_id };
         first.abort().await;
         if with_snapshot {
             second.abort().await;
             compact(&dirs[1], &VoterSet::new([voter]));
-            second = Broker::start(of(1)).await.unwrap();
+            second = Broker::start(item(1)).await.unwrap();
         }
-        let first = start(BrokerConfig { listen: addrs[2], ..of(0) }).await;
+        let first = start(BrokerConfig { listen: addrs[2], ..item(0) }).await;
         create(&Client::new(ClientConfig::new(&servers)), "after", 1).await;
-        until_known("after", addrs[1]).await;
+        wait_for_topic("after", addrs[1]).await;
         first.abort().await;
         second.abort().await;
     }
@@ -193,10 +193,10 @@ async fn directory_with_records_is_not_treated_as_empty() {
     broker.shutdown().await.unwrap();
     std::fs::remove_file(dir.path().join("meta.properties")).unwrap();
     std::fs::remove_dir_all(dir.path().join("__cluster_metadata")).unwrap();
-    let refused = Broker::start(BrokerConfig::local(dir.path())).await.unwrap_err();
+    let rejected = Broker::start(BrokerConfig::local(dir.path())).await.unwrap_err();
     assert!(
-        refused.to_string().contains("has records of a cluster, but neither its metadata"),
-        "{refused}"
+        rejected.to_string().contains("has records of a cluster, but neither its metadata"),
+        "{rejected}"
     );
     assert!(dir.path().join("kept-0").exists());
 }
@@ -208,6 +208,6 @@ async fn join_without_peers_gives_actionable_error() {
     let unnamed = Broker::start(alone.clone()).await.unwrap_err();
     assert!(matches!(unnamed, StartError::ClusterId(_)), "{unnamed}");
     alone.cluster_id = Some("grown".to_owned());
-    let refused = Broker::start(alone).await.unwrap_err();
-    assert!(refused.to_string().contains("controller.quorum.bootstrap.servers"), "{refused}");
+    let rejected = Broker::start(alone).await.unwrap_err();
+    assert!(rejected.to_string().contains("controller.quorum.bootstrap.servers"), "{rejected}");
 }

@@ -14,7 +14,7 @@ use protocol::records::{BatchBuilder, Compression};
 use tempfile::TempDir;
 
 use crate::cluster_protocol::http;
-use crate::three::Cluster;
+use crate::test_cluster::Cluster;
 use crate::transactional_log::{end, marker, produce, transactional};
 use crate::wire::{Conn, TOPIC, config, decode};
 
@@ -63,7 +63,7 @@ async fn samples(broker: &BrokerHandle, prefix: &str) -> Vec<u64> {
 }
 
 /// Builds a batch with one record per age.
-fn aged(days: &[u32], value_bytes: usize) -> Bytes {
+fn batch_with_ages(days: &[u32], value_bytes: usize) -> Bytes {
     let now = SystemTime::UNIX_EPOCH.elapsed().unwrap();
     let mut batch = BatchBuilder::new(Compression::None);
     for days in days {
@@ -114,8 +114,8 @@ impl Single {
 #[tokio::test]
 async fn measures_from_the_first_retained_record() {
     let mut single = Single::start("10", &[]).await;
-    single.conn.produce(TOPIC, aged(&[5, 4], 1)).await;
-    single.conn.produce(TOPIC, aged(&[2], 1)).await;
+    single.conn.produce(TOPIC, batch_with_ages(&[5, 4], 1)).await;
+    single.conn.produce(TOPIC, batch_with_ages(&[2], 1)).await;
     single.commit(&[("a", 0), ("b", 1), ("c", 3), ("d", i64::MAX), ("e", -1)]).await;
     single.expect_records(&[3, 2, 0, 0]).await;
     assert_eq!(single.days().await, [5, 4, 0, 0]);
@@ -143,7 +143,7 @@ async fn counts_open_transactions_but_not_markers_or_aborted_records() {
     single.expect_records(&[0]).await;
     assert_eq!(single.days().await, [0]);
 
-    single.conn.produce(TOPIC, aged(&[3], 1)).await;
+    single.conn.produce(TOPIC, batch_with_ages(&[3], 1)).await;
     single.expect_records(&[1]).await;
     assert_eq!(single.days().await, [3]);
 }
@@ -157,7 +157,7 @@ async fn skips_compacted_records() {
     ];
     let mut single = Single::start("10", &configs).await;
     for days in [4, 3, 2, 1] {
-        single.conn.produce(TOPIC, aged(&[days], 600_000)).await;
+        single.conn.produce(TOPIC, batch_with_ages(&[days], 600_000)).await;
     }
     until(true, async || {
         let records = decode(&single.conn.fetch(TOPIC, 0).await.records);
@@ -173,7 +173,7 @@ async fn skips_compacted_records() {
 #[tokio::test]
 async fn limits_series_and_escapes_group_ids() {
     let mut single = Single::start("1", &[]).await;
-    single.conn.produce(TOPIC, aged(&[1, 1, 1], 1)).await;
+    single.conn.produce(TOPIC, batch_with_ages(&[1, 1, 1], 1)).await;
     single.commit(&[("a", 2), ("b\"\\\n", 1), ("c", 3), (&"d".repeat(600), 0)]).await;
     single.expect_records(&[2]).await;
     assert_eq!(samples(&single.broker, r#"records{group="b\"\\\n",topic="#).await, [2]);

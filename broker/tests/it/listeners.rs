@@ -12,7 +12,7 @@ use protocol::messages::{
 use protocol::{ErrorCode, Request};
 use tempfile::TempDir;
 
-use crate::support::own_addresses;
+use crate::support::reserve_addresses;
 use crate::wire::Conn;
 
 /// Timeout that only a failing test reaches.
@@ -20,7 +20,7 @@ pub(crate) const DEADLINE: Duration = Duration::from_secs(120);
 
 /// Starts three combined nodes with Kafka-style configs. Node 2 has no OUTSIDE listener.
 async fn start(dirs: &[TempDir]) -> Vec<BrokerHandle> {
-    let controllers = own_addresses(dirs.len());
+    let controllers = reserve_addresses(dirs.len());
     let voters = controllers.iter().enumerate().map(|(id, addr)| format!("{id}@{addr}"));
     let voters = voters.collect::<Vec<_>>().join(",");
     let mut brokers = Vec::new();
@@ -65,9 +65,10 @@ async fn is_rejected<R: Request>(addr: SocketAddr, version: i16, request: &R) ->
 /// Polls the metadata of all topics until `holds` is true.
 async fn metadata(addr: SocketAddr, holds: impl Fn(&MetadataResponse) -> bool) -> MetadataResponse {
     loop {
-        let answer = call(addr, 12, &MetadataRequest { topics: None, ..Default::default() }).await;
-        if holds(&answer) {
-            return answer;
+        let response =
+            call(addr, 12, &MetadataRequest { topics: None, ..Default::default() }).await;
+        if holds(&response) {
+            return response;
         }
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
@@ -77,7 +78,7 @@ async fn use_listeners() {
     let dirs = [(); 3].map(|()| TempDir::new().unwrap());
     let brokers = start(&dirs).await;
     let at = |name| brokers[0].listener_addr(name).unwrap();
-    let inside = metadata(at("inside"), |answer| answer.brokers.len() == 3).await;
+    let inside = metadata(at("inside"), |response| response.brokers.len() == 3).await;
     for (named, broker) in inside.brokers.iter().zip(&brokers) {
         assert_eq!(named.port, i32::from(broker.addr().port()));
     }
@@ -94,7 +95,7 @@ async fn use_listeners() {
     };
     let create = CreateTopicsRequest { topics: vec![topic], ..Default::default() };
     assert_eq!(call(at("outside"), 7, &create).await.topics[0].error_code, 0);
-    let outside = metadata(at("outside"), |answer| !answer.topics.is_empty()).await;
+    let outside = metadata(at("outside"), |response| !response.topics.is_empty()).await;
     let hosts: Vec<_> = outside.brokers.iter().map(|broker| &*broker.host).collect();
     assert_eq!(hosts, ["b0.example", "b1.example"]);
     let partition = &outside.topics[0].partitions[0];
@@ -146,7 +147,7 @@ async fn ignores_plaintext_listeners_in_file_like_first_release() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_authenticate_to_each_other() {
-    let (dirs, addrs) = ([(); 2].map(|()| TempDir::new().unwrap()), own_addresses(2));
+    let (dirs, addrs) = ([(); 2].map(|()| TempDir::new().unwrap()), reserve_addresses(2));
     let entry = r#"org.apache.kafka.common.security.plain.PlainLoginModule required username="node" password="p" user_node="p";"#;
     let config = |id: usize| {
         let config = BrokerConfig::local(dirs[id].path())
@@ -160,8 +161,8 @@ async fn nodes_authenticate_to_each_other() {
     };
     let key = "sasl.mechanism.inter.broker.protocol";
     let run = async {
-        let refusal = Broker::start(config(0)).await.unwrap_err().to_string();
-        assert!(refusal.contains(key), "{refusal}");
+        let error = Broker::start(config(0)).await.unwrap_err().to_string();
+        assert!(error.contains(key), "{error}");
         let mut brokers = Vec::new();
         for id in 0..2 {
             brokers.push(Broker::start(config(id).with(key, "PLAIN")).await.unwrap());

@@ -16,9 +16,9 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use crate::cluster::{create, in_sync, producer, read_all, write};
-use crate::cluster_protocol::SOON;
+use crate::cluster_protocol::TIMEOUT;
 use crate::support::Conn;
-use crate::three::Cluster;
+use crate::test_cluster::Cluster;
 use crate::wire;
 
 const PARTITIONS: i32 = 6;
@@ -33,7 +33,7 @@ fn config(root: &Path) -> BrokerConfig {
     wire::config(&root.join("a")).with("log.dirs", &dirs)
 }
 
-async fn create_alone(broker: &BrokerHandle) {
+async fn create_unreplicated(broker: &BrokerHandle) {
     let topic = CreatableTopic {
         name: "t".into(),
         num_partitions: PARTITIONS,
@@ -42,8 +42,8 @@ async fn create_alone(broker: &BrokerHandle) {
     };
     let request =
         CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
-    let answer = Conn::to(broker.addr()).await.call(&request, 7).await;
-    assert_eq!(ErrorCode(answer.topics[0].error_code), ErrorCode::NONE);
+    let response = Conn::to(broker.addr()).await.call(&request, 7).await;
+    assert_eq!(ErrorCode(response.topics[0].error_code), ErrorCode::NONE);
 }
 
 async fn describe(conn: &mut Conn) -> Vec<DescribeLogDirsResult> {
@@ -63,8 +63,8 @@ fn partitions(directory: &DescribeLogDirsResult) -> Vec<(i32, bool)> {
 async fn value(conn: &mut Conn, partition: i32) -> Result<String, ErrorCode> {
     let mut request = wire::fetch_request("t", 0, 0);
     request.topics[0].partitions[0].partition = partition;
-    let mut answer = conn.call(&request, 12).await;
-    let data = answer.responses.remove(0).partitions.remove(0);
+    let mut response = conn.call(&request, 12).await;
+    let data = response.responses.remove(0).partitions.remove(0);
     if data.error_code != 0 {
         return Err(ErrorCode(data.error_code));
     }
@@ -78,19 +78,19 @@ async fn metric(broker: &BrokerHandle, name: &str) -> String {
     let mut stream = TcpStream::connect(broker.admin_addr().unwrap()).await.unwrap();
     let request = b"GET /metrics HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
     stream.write_all(request).await.unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await.unwrap();
-    let line = answer.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
-    line.unwrap_or_else(|| panic!("no {name}: {answer}")).to_owned()
+    let mut response = String::new();
+    stream.read_to_string(&mut response).await.unwrap();
+    let line = response.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
+    line.unwrap_or_else(|| panic!("no {name}: {response}")).to_owned()
 }
 
 #[tokio::test]
-async fn metrics_show_the_version_the_controller_and_the_space_of_each_directory() {
+async fn metrics_report_version_controller_and_directory_space() {
     let root = TempDir::new().unwrap();
     let mut config = config(root.path());
     config.admin_listen = Some((std::net::Ipv4Addr::LOCALHOST, 0).into());
     let broker = Broker::start(config).await.unwrap();
-    create_alone(&broker).await;
+    create_unreplicated(&broker).await;
     let build = format!("vltava_broker_build_info{{version=\"{}\"}}", env!("CARGO_PKG_VERSION"));
     assert_eq!(metric(&broker, &build).await, "1");
     assert_eq!(metric(&broker, "vltava_broker_has_controller").await, "1");
@@ -106,7 +106,7 @@ async fn metrics_show_the_version_the_controller_and_the_space_of_each_directory
 async fn replicas_are_spread_and_survive_restart() {
     let root = TempDir::new().unwrap();
     let broker = start(root.path()).await;
-    create_alone(&broker).await;
+    create_unreplicated(&broker).await;
     let mut conn = Conn::to(broker.addr()).await;
     for partition in 0..PARTITIONS {
         assert_eq!(conn.produce("t", partition, &partition.to_string()).await, ErrorCode::NONE);
@@ -142,29 +142,29 @@ async fn replicas_are_spread_and_survive_restart() {
 async fn replicas_stay_offline_while_directory_is_missing() {
     let root = TempDir::new().unwrap();
     let broker = start(root.path()).await;
-    create_alone(&broker).await;
+    create_unreplicated(&broker).await;
     let mut conn = Conn::to(broker.addr()).await;
     for partition in 0..PARTITIONS {
         assert_eq!(conn.produce("t", partition, "x").await, ErrorCode::NONE);
     }
     let there = partitions(&describe(&mut conn).await[0]);
     broker.shutdown().await.unwrap();
-    let (disk, away) = (root.path().join("b"), root.path().join("unmounted"));
-    std::fs::rename(&disk, &away).unwrap();
+    let (disk, unmounted) = (root.path().join("b"), root.path().join("unmounted"));
+    std::fs::rename(&disk, &unmounted).unwrap();
     let broker = start(root.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
     let described = describe(&mut conn).await;
     let codes: Vec<_> = described.iter().map(|directory| ErrorCode(directory.error_code)).collect();
     assert_eq!(codes, [ErrorCode::NONE, ErrorCode::KAFKA_STORAGE_ERROR]);
     for partition in 0..PARTITIONS {
-        let is_there = there.contains(&(partition, false));
+        let is_present = there.contains(&(partition, false));
         let expected =
-            if is_there { Ok("x".to_owned()) } else { Err(ErrorCode::KAFKA_STORAGE_ERROR) };
+            if is_present { Ok("x".to_owned()) } else { Err(ErrorCode::KAFKA_STORAGE_ERROR) };
         assert_eq!(value(&mut conn, partition).await, expected);
     }
     broker.shutdown().await.unwrap();
     assert!(!disk.exists(), "it would be filled instead of the disk");
-    std::fs::rename(&away, &disk).unwrap();
+    std::fs::rename(&unmounted, &disk).unwrap();
     let broker = start(root.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
     for partition in 0..PARTITIONS {
@@ -189,8 +189,8 @@ async fn directory_snapshot_does_not_replace_original() {
         assert!(error.starts_with(&format!("{} has the id of", dirs[1])), "{error}");
     };
     is_rejected().await;
-    let away = root.path().join("unmounted");
-    std::fs::rename(&original, &away).unwrap();
+    let unmounted = root.path().join("unmounted");
+    std::fs::rename(&original, &unmounted).unwrap();
     is_rejected().await;
     std::fs::create_dir(&original).unwrap();
     is_rejected().await;
@@ -206,18 +206,18 @@ fn move_to(path: &str, partition: i32) -> AlterReplicaLogDirsRequest {
 async fn replicas_move_to_another_directory_and_back() {
     let root = TempDir::new().unwrap();
     let broker = start(root.path()).await;
-    create_alone(&broker).await;
+    create_unreplicated(&broker).await;
     let mut conn = Conn::to(broker.addr()).await;
     assert_eq!(conn.produce("t", 0, "moved").await, ErrorCode::NONE);
     let directories = describe(&mut conn).await;
     for version in AlterReplicaLogDirsRequest::VERSIONS {
         for to in [1, 0] {
             let path = directories[to].log_dir.to_string();
-            let answer = conn.call(&move_to(&path, 0), version).await;
-            assert_eq!(answer.results[0].partitions[0].error_code, 0, "v{version}");
-            let begun = Instant::now();
+            let response = conn.call(&move_to(&path, 0), version).await;
+            assert_eq!(response.results[0].partitions[0].error_code, 0, "v{version}");
+            let started = Instant::now();
             while !partitions(&describe(&mut conn).await[to]).contains(&(0, false)) {
-                assert!(begun.elapsed() < SOON, "it never moves");
+                assert!(started.elapsed() < TIMEOUT, "it never moves");
             }
             assert!(!partitions(&describe(&mut conn).await[1 - to]).contains(&(0, false)));
             assert_eq!(value(&mut conn, 0).await, Ok("moved".to_owned()));
@@ -226,26 +226,27 @@ async fn replicas_move_to_another_directory_and_back() {
             ("/nowhere", 0, ErrorCode::LOG_DIR_NOT_FOUND),
             (&*directories[0].log_dir, 77, ErrorCode::REPLICA_NOT_AVAILABLE),
         ] {
-            let answer = conn.call(&move_to(path, partition), version).await;
-            assert_eq!(ErrorCode(answer.results[0].partitions[0].error_code), code, "v{version}");
+            let response = conn.call(&move_to(path, partition), version).await;
+            assert_eq!(ErrorCode(response.results[0].partitions[0].error_code), code, "v{version}");
         }
     }
     broker.abort().await;
 }
 
 /// Waits until the first partition is in `directory` and returns its size there in bytes.
-async fn until_in(conn: &mut Conn, directory: usize, is_future: bool) -> i64 {
-    let begun = Instant::now();
+async fn wait_until_in(conn: &mut Conn, directory: usize, is_future: bool) -> i64 {
+    let started = Instant::now();
     loop {
         let described = describe(conn).await;
         let topics = described[directory].topics.iter().filter(|topic| *topic.name == *"t");
         let mut partitions = topics.flat_map(|topic| &topic.partitions);
-        let found = partitions.find(|of| of.partition_index == 0 && of.is_future_key == is_future);
+        let found =
+            partitions.find(|item| item.partition_index == 0 && item.is_future_key == is_future);
         if let Some(found) = found.filter(|found| found.partition_size > 0) {
             assert_eq!(found.offset_lag > 0, is_future);
             return found.partition_size;
         }
-        assert!(begun.elapsed() < SOON, "it never is there: {described:?}");
+        assert!(started.elapsed() < TIMEOUT, "it never is there: {described:?}");
     }
 }
 
@@ -255,29 +256,29 @@ async fn interrupted_move_completes_after_restart() {
     let root = TempDir::new().unwrap();
     let limit = "replica.alter.log.dirs.io.max.bytes.per.second";
     let broker = Broker::start(config(root.path()).with(limit, "100000")).await.unwrap();
-    create_alone(&broker).await;
+    create_unreplicated(&broker).await;
     let mut conn = Conn::to(broker.addr()).await;
     let large = "x".repeat(700_000);
     for _ in 0..RECORDS {
         assert_eq!(conn.produce("t", 0, &large).await, ErrorCode::NONE);
     }
     let directories = describe(&mut conn).await;
-    let is_there = |directory| partitions(directory).contains(&(0, false));
-    let to = usize::from(is_there(&directories[0]));
-    let answer = conn.call(&move_to(&directories[to].log_dir, 0), 2).await;
-    assert_eq!(answer.results[0].partitions[0].error_code, 0);
-    until_in(&mut conn, to, true).await;
+    let is_present = |directory| partitions(directory).contains(&(0, false));
+    let to = usize::from(is_present(&directories[0]));
+    let response = conn.call(&move_to(&directories[to].log_dir, 0), 2).await;
+    assert_eq!(response.results[0].partitions[0].error_code, 0);
+    wait_until_in(&mut conn, to, true).await;
     broker.abort().await;
 
     let broker = start(root.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
-    assert!(until_in(&mut conn, to, false).await > (RECORDS * large.len()) as i64);
+    assert!(wait_until_in(&mut conn, to, false).await > (RECORDS * large.len()) as i64);
     assert_eq!(value(&mut conn, 0).await, Ok(large));
     broker.abort().await;
 }
 
 /// Starts three brokers with two directories each, and writes records to all of them.
-async fn filled() -> Cluster {
+async fn start_with_records() -> Cluster {
     let cluster = Cluster::start_with_two_disks(3).await;
     let client = cluster.client();
     create(&client, "t", PARTITIONS).await;
@@ -286,7 +287,7 @@ async fn filled() -> Cluster {
     cluster
 }
 
-async fn has_all(cluster: &Cluster, count: usize) {
+async fn assert_has_records(cluster: &Cluster, count: usize) {
     let mut values = read_all(&cluster.client(), "t", PARTITIONS, count).await;
     values.sort_unstable();
     assert_eq!(values, (0..count).collect::<Vec<_>>());
@@ -294,20 +295,20 @@ async fn has_all(cluster: &Cluster, count: usize) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn failed_directory_takes_only_its_replicas_offline() {
-    let cluster = filled().await;
+    let cluster = start_with_records().await;
     let broker = cluster.brokers[0].as_ref().unwrap();
     assert_eq!(metric(broker, "vltava_broker_offline_log_dirs").await, "0");
-    std::fs::remove_dir_all(cluster.further[0].path()).unwrap();
+    std::fs::remove_dir_all(cluster.additional_dirs[0].path()).unwrap();
     let writing = producer(&cluster.client());
-    let (begun, mut written) = (Instant::now(), 200);
+    let (started, mut written) = (Instant::now(), 200);
     while metric(broker, "vltava_broker_offline_log_dirs").await == "0" {
         write(&writing, "t", written..written + 10).await;
         written += 10;
-        assert!(begun.elapsed() < SOON, "the failure was not detected");
+        assert!(started.elapsed() < TIMEOUT, "the failure was not detected");
     }
     // New leaders acknowledge writes to the partitions that this broker led.
     write(&writing, "t", written..written + 100).await;
-    has_all(&cluster, written + 100).await;
+    assert_has_records(&cluster, written + 100).await;
     let mut conn = Conn::to(cluster.addrs[0]).await;
     let described = describe(&mut conn).await;
     let codes: Vec<_> = described.iter().map(|directory| ErrorCode(directory.error_code)).collect();
@@ -319,14 +320,14 @@ async fn failed_directory_takes_only_its_replicas_offline() {
 /// Its replicas were in the ISR and could otherwise lead with empty logs.
 #[tokio::test(flavor = "multi_thread")]
 async fn replacement_disk_catches_up_without_data_loss() {
-    let mut cluster = filled().await;
+    let mut cluster = start_with_records().await;
     for id in 0..3 {
         // Stop all brokers, so that the first to return is a leader candidate.
         for other in 0..3 {
             cluster.kill(other).await;
         }
-        std::fs::remove_dir_all(cluster.further[id].path()).unwrap();
-        std::fs::create_dir(cluster.further[id].path()).unwrap();
+        std::fs::remove_dir_all(cluster.additional_dirs[id].path()).unwrap();
+        std::fs::create_dir(cluster.additional_dirs[id].path()).unwrap();
         for other in 0..3 {
             cluster.brokers[other] = Some(cluster.boot(other).await);
         }
@@ -334,7 +335,7 @@ async fn replacement_disk_catches_up_without_data_loss() {
             broker.ready().await.unwrap();
         }
         in_sync(&cluster.client(), "t").await;
-        has_all(&cluster, 200).await;
+        assert_has_records(&cluster, 200).await;
     }
     cluster.end().await;
 }

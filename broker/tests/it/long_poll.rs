@@ -10,7 +10,7 @@ use crate::wire::*;
 const TIMEOUT: Duration = Duration::from_millis(LONG_MS as u64 / 2);
 
 #[tokio::test]
-async fn a_waiting_fetch_is_woken_by_a_record() {
+async fn record_wakes_waiting_fetch() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut producer = Conn::to(broker.addr()).await;
@@ -23,7 +23,7 @@ async fn a_waiting_fetch_is_woken_by_a_record() {
 }
 
 #[tokio::test]
-async fn a_fetch_waits_for_min_bytes_over_all_its_partitions() {
+async fn fetch_waits_for_min_bytes_across_partitions() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut producer = Conn::to(broker.addr()).await;
@@ -59,8 +59,8 @@ async fn fetch_does_not_wait_when_response_is_full() {
     request.topics[0].partitions[0].partition_max_bytes = room;
     for restart in [false, true] {
         // From memory, and from the file.
-        let answer = conn.call(12, &request);
-        let response = tokio::time::timeout(TIMEOUT, answer).await.expect("no wait");
+        let response = conn.call(12, &request);
+        let response = tokio::time::timeout(TIMEOUT, response).await.expect("no wait");
         assert_eq!(decode(&response.responses[0].partitions[0].records).len(), 2, "{restart}");
         if !restart {
             broker.shutdown().await.unwrap();
@@ -84,17 +84,17 @@ async fn fetch_returns_only_after_max_wait() {
 }
 
 #[tokio::test]
-async fn an_error_ends_the_wait() {
+async fn error_ends_long_poll() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
-    for (topic, offset, want) in [
+    for (topic, offset, expected) in [
         (TOPIC, 1, ErrorCode::OFFSET_OUT_OF_RANGE),
         ("missing", 0, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
     ] {
         let response = conn.call(12, &fetch_request(topic, offset, LONG_MS)).await;
-        assert_eq!(response.responses[0].partitions[0].error_code, want.0);
+        assert_eq!(response.responses[0].partitions[0].error_code, expected.0);
     }
     let mut request = fetch_request("", 0, LONG_MS);
     request.topics[0].topic_id = protocol::Uuid([9; 16]);

@@ -14,7 +14,7 @@ use protocol::{ErrorCode, Str};
 
 use crate::groups::{commit, commit_code, fetched, find};
 use crate::support::{Conn, TestBroker};
-use crate::three::Cluster;
+use crate::test_cluster::Cluster;
 
 const TOPIC: &str = "__consumer_offsets";
 /// Timeout that only a hung test reaches.
@@ -29,8 +29,8 @@ async fn coordinator(conn: &mut Conn) -> FindCoordinatorResponse {
 async fn replicas(conn: &mut Conn, topic: &str) -> Vec<usize> {
     let topic = MetadataRequestTopic { name: Some(Str::copy(topic)), ..Default::default() };
     let request = MetadataRequest { topics: Some(vec![topic]), ..Default::default() };
-    let answer = conn.call(&request, 12).await;
-    answer.topics[0].partitions.iter().map(|partition| partition.replica_nodes.len()).collect()
+    let response = conn.call(&request, 12).await;
+    response.topics[0].partitions.iter().map(|partition| partition.replica_nodes.len()).collect()
 }
 
 pub(crate) async fn create(conn: &mut Conn, name: &str, replication_factor: i16) {
@@ -39,8 +39,8 @@ pub(crate) async fn create(conn: &mut Conn, name: &str, replication_factor: i16)
         CreatableTopic { name, num_partitions: 1, replication_factor, ..Default::default() };
     let request =
         CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
-    let answer = conn.call(&request, 7).await;
-    assert_eq!(ErrorCode(answer.topics[0].error_code), ErrorCode::NONE, "{answer:?}");
+    let response = conn.call(&request, 7).await;
+    assert_eq!(ErrorCode(response.topics[0].error_code), ErrorCode::NONE, "{response:?}");
 }
 
 #[tokio::test]
@@ -51,10 +51,10 @@ async fn finds_offsets_regardless_of_requested_partition_count() {
     assert_eq!(commit_code(&mut conn, &commit("g", None, "t", 7), 9).await, ErrorCode::NONE);
     let topic = CreatePartitionsTopic { name: TOPIC.into(), count: 9, assignments: None };
     let request = CreatePartitionsRequest { topics: vec![topic], ..Default::default() };
-    let refused = conn.call(&request, 3).await.results.remove(0);
-    assert_eq!(ErrorCode(refused.error_code), ErrorCode::INVALID_PARTITIONS);
-    let why = refused.error_message.unwrap();
-    assert!(why.contains("cannot be changed"), "{why}");
+    let rejected = conn.call(&request, 3).await.results.remove(0);
+    assert_eq!(ErrorCode(rejected.error_code), ErrorCode::INVALID_PARTITIONS);
+    let message = rejected.error_message.unwrap();
+    assert!(message.contains("cannot be changed"), "{message}");
 
     broker.set("offsets.topic.num.partitions", "9");
     broker.restart().await;
@@ -65,19 +65,19 @@ async fn finds_offsets_regardless_of_requested_partition_count() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn groups_wait_for_brokers_that_have_not_started() {
-    tokio::time::timeout(TIMEOUT, found_when_all_have_come())
+    tokio::time::timeout(TIMEOUT, finds_coordinator_once_all_brokers_start())
         .await
         .expect("no coordinator was found");
 }
 
-async fn found_when_all_have_come() {
+async fn finds_coordinator_once_all_brokers_start() {
     let mut cluster = Cluster::start_some(3, 2).await;
     let mut conn = Conn::to(cluster.addrs[0]).await;
-    let refused = coordinator(&mut conn).await;
-    assert_eq!(ErrorCode(refused.error_code), ErrorCode::COORDINATOR_NOT_AVAILABLE);
-    let why = refused.error_message.unwrap();
-    assert!(why.contains("only 2 broker(s) are registered"), "{why}");
-    cluster.come_back(2).await;
+    let rejected = coordinator(&mut conn).await;
+    assert_eq!(ErrorCode(rejected.error_code), ErrorCode::COORDINATOR_NOT_AVAILABLE);
+    let message = rejected.error_message.unwrap();
+    assert!(message.contains("only 2 broker(s) are registered"), "{message}");
+    cluster.restart(2).await;
     loop {
         match ErrorCode(coordinator(&mut conn).await.error_code) {
             ErrorCode::NONE => break,
@@ -97,17 +97,19 @@ async fn fetch(conn: &mut Conn, topic: &str) -> Result<i64, ErrorCode> {
         topics: Some(vec![topic]),
         ..Default::default()
     };
-    let answer = conn.call(&request, 7).await;
-    ErrorCode(answer.error_code).ok()?;
-    Ok(answer.topics[0].partitions[0].committed_offset)
+    let response = conn.call(&request, 7).await;
+    ErrorCode(response.error_code).ok()?;
+    Ok(response.topics[0].partitions[0].committed_offset)
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn serves_offsets_when_isr_is_below_minimum() {
-    tokio::time::timeout(TIMEOUT, read_by_one_of_two()).await.expect("offsets are not read");
+    tokio::time::timeout(TIMEOUT, reads_from_one_of_two_replicas())
+        .await
+        .expect("offsets are not read");
 }
 
-async fn read_by_one_of_two() {
+async fn reads_from_one_of_two_replicas() {
     let mut cluster = Cluster::start(3).await;
     let mut conn = Conn::to(cluster.addrs[0]).await;
     // Commits require both replicas, so losing one blocks them.
@@ -124,9 +126,9 @@ async fn read_by_one_of_two() {
         }
     }
     cluster.kill(first).await;
-    let mut anybody = Conn::to(cluster.addrs[(first + 1) % 3]).await;
+    let mut survivor = Conn::to(cluster.addrs[(first + 1) % 3]).await;
     let second = loop {
-        let found = coordinator(&mut anybody).await;
+        let found = coordinator(&mut survivor).await;
         match ErrorCode(found.error_code) {
             ErrorCode::NONE if found.node_id != first as i32 => break found.node_id as usize,
             _ => tokio::time::sleep(Duration::from_millis(20)).await,
@@ -136,14 +138,14 @@ async fn read_by_one_of_two() {
     while fetch(&mut conn, "t").await != Ok(7) {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
-    let refused = commit_code(&mut conn, &commit("g", None, "t", 9), 9).await;
+    let rejected = commit_code(&mut conn, &commit("g", None, "t", 9), 9).await;
     let retriable = [ErrorCode::COORDINATOR_NOT_AVAILABLE, ErrorCode::COORDINATOR_LOAD_IN_PROGRESS];
-    assert!(retriable.contains(&refused), "{}", refused.name());
+    assert!(retriable.contains(&rejected), "{}", rejected.name());
 
-    cluster.come_back(first).await;
+    cluster.restart(first).await;
     while commit_code(&mut conn, &commit("g", None, "t", 9), 9).await != ErrorCode::NONE {
         tokio::time::sleep(Duration::from_millis(20)).await;
-        let found = coordinator(&mut anybody).await.node_id;
+        let found = coordinator(&mut survivor).await.node_id;
         if let Ok(found) = usize::try_from(found) {
             conn = Conn::to(cluster.addrs[found]).await;
         }

@@ -22,7 +22,7 @@ const WINDOWS: [(&str, &str); 4] = [
     ("controller.quota.window.size.seconds", "3600"),
 ];
 const ANONYMOUS: (&str, Option<&str>) = ("user", Some("ANONYMOUS"));
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Sends a request on a new connection, because a throttled connection is muted.
 async fn call<R: Request>(broker: &TestBroker, request: &R, version: i16) -> R::Response {
@@ -30,7 +30,7 @@ async fn call<R: Request>(broker: &TestBroker, request: &R, version: i16) -> R::
 }
 
 async fn call_on<R: Request>(conn: &mut Conn, request: &R, version: i16) -> R::Response {
-    tokio::time::timeout(SOON, conn.call(request, version)).await.unwrap()
+    tokio::time::timeout(TIMEOUT, conn.call(request, version)).await.unwrap()
 }
 
 fn entry(parts: &[(&str, Option<&str>)], key: &str, value: Option<f64>) -> EntryData {

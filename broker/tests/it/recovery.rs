@@ -34,8 +34,8 @@ async fn restart_preserves_state() {
         }
         let produced = conn.produce(TOPIC, batch(&[&format!("round {round}")])).await;
         assert_eq!((produced.error_code, produced.base_offset), (0, round));
-        let want: Vec<_> = (0..=round).map(|round| format!("round {round}")).collect();
-        assert_eq!(conn.values(TOPIC, 0).await, want);
+        let expected: Vec<_> = (0..=round).map(|round| format!("round {round}")).collect();
+        assert_eq!(conn.values(TOPIC, 0).await, expected);
         broker.shutdown().await.unwrap();
     }
 }
@@ -71,7 +71,7 @@ async fn acknowledged_records_survive_kill() {
 }
 
 #[tokio::test]
-async fn a_corrupt_segment_takes_its_partition_offline_and_no_other() {
+async fn corrupt_segment_takes_only_its_partition_offline() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
@@ -90,8 +90,8 @@ async fn a_corrupt_segment_takes_its_partition_offline_and_no_other() {
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
     assert_eq!(conn.fetch("bad", 0).await.error_code, ErrorCode::KAFKA_STORAGE_ERROR.0);
-    let refused = conn.produce("bad", batch(&["x"])).await;
-    assert_eq!(refused.error_code, ErrorCode::KAFKA_STORAGE_ERROR.0);
+    let rejected = conn.produce("bad", batch(&["x"])).await;
+    assert_eq!(rejected.error_code, ErrorCode::KAFKA_STORAGE_ERROR.0);
     assert_eq!(conn.values("good", 0).await.len(), 10);
     assert_eq!(conn.produce("good", batch(&["x"])).await.base_offset, 10);
 }

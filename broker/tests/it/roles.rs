@@ -16,9 +16,9 @@ use tempfile::TempDir;
 use crate::cluster::create;
 use crate::cluster_protocol::http;
 use crate::groups::{join_alone, loaded};
-use crate::support::{Conn, own_addresses};
+use crate::support::{Conn, reserve_addresses};
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const CONTROLLERS: [i32; 3] = [100, 101, 102];
 const BROKERS: [i32; 3] = [0, 1, 2];
 
@@ -35,7 +35,7 @@ impl Cluster {
     }
 
     async fn start_with(brokers: usize) -> Self {
-        let addrs = own_addresses(6);
+        let addrs = reserve_addresses(6);
         let dirs = (0..6).map(|_| TempDir::new().unwrap()).collect();
         let mut cluster = Self { dirs, addrs, nodes: Vec::new() };
         for node in 0..3 + brokers {
@@ -93,7 +93,7 @@ async fn write(client: &Client, topic: &'static str) {
     let config = ProducerConfig { acks: Acks::All, linger_ms: 0, ..Default::default() };
     let producer = Producer::new(client, config);
     let delivery = producer.send(ProducerRecord::new(topic, "x")).await.unwrap();
-    tokio::time::timeout(SOON, delivery).await.expect("a write hangs").unwrap();
+    tokio::time::timeout(TIMEOUT, delivery).await.expect("a write hangs").unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -103,8 +103,8 @@ async fn dedicated_controllers_lead_only_the_quorum() {
     create(&client, "t", 6).await;
     write(&client, "t").await;
     for through in [0, 5] {
-        let answer = cluster.quorum(through).await;
-        let partition = &answer.topics[0].partitions[0];
+        let response = cluster.quorum(through).await;
+        let partition = &response.topics[0].partitions[0];
         let ids = |replicas: &[protocol::messages::describe_quorum_response::ReplicaState]| {
             let mut ids: Vec<i32> = replicas.iter().map(|replica| replica.replica_id).collect();
             ids.sort_unstable();
@@ -113,16 +113,16 @@ async fn dedicated_controllers_lead_only_the_quorum() {
         assert_eq!(ids(&partition.current_voters), CONTROLLERS, "through {through}");
         assert_eq!(ids(&partition.observers), BROKERS, "through {through}");
         assert!(CONTROLLERS.contains(&partition.leader_id));
-        let ports: Vec<_> = answer.nodes.iter().map(|node| node.listeners[0].port).collect();
+        let ports: Vec<_> = response.nodes.iter().map(|node| node.listeners[0].port).collect();
         let mut expected: Vec<_> = cluster.addrs[..3].iter().map(SocketAddr::port).collect();
         assert_eq!(ports.len(), 3);
         expected.retain(|port| !ports.contains(port));
-        assert!(expected.is_empty(), "{answer:?}");
+        assert!(expected.is_empty(), "{response:?}");
     }
     // Java clients send admin requests only to this node.
     let request = MetadataRequest { topics: None, ..Default::default() };
-    let answer = Conn::to(cluster.addrs[4]).await.call(&request, 12).await;
-    assert_eq!(answer.controller_id, BROKERS[1]);
+    let response = Conn::to(cluster.addrs[4]).await.call(&request, 12).await;
+    assert_eq!(response.controller_id, BROKERS[1]);
     let described = client.admin().describe_topics(&["t".to_owned()]).await.unwrap();
     let leaders = described[0].partitions.iter().map(|partition| partition.leader);
     assert!(leaders.clone().all(|leader| BROKERS.contains(&leader)), "{described:?}");
@@ -159,12 +159,12 @@ async fn controller_serves_admin_tool_requests() {
     ids.sort_unstable();
     assert_eq!((described.endpoint_type, ids), (2, CONTROLLERS.to_vec()));
     let request = DescribeClusterRequest { endpoint_type: 1, ..Default::default() };
-    let refused = ErrorCode(conn.call(&request, 1).await.error_code);
-    assert_eq!(refused, ErrorCode::MISMATCHED_ENDPOINT_TYPE);
+    let rejected = ErrorCode(conn.call(&request, 1).await.error_code);
+    assert_eq!(rejected, ErrorCode::MISMATCHED_ENDPOINT_TYPE);
     let admin = cluster.nodes[1].as_ref().unwrap().admin_addr().unwrap();
-    let begun = Instant::now();
+    let started = Instant::now();
     while http(admin, "GET", "/readyz").await.0 != 200 {
-        assert!(begun.elapsed() < SOON, "a controller is never ready");
+        assert!(started.elapsed() < TIMEOUT, "a controller is never ready");
     }
     for node in cluster.nodes.into_iter().flatten() {
         node.abort().await;
@@ -179,7 +179,9 @@ async fn groups_are_served_by_fewer_brokers_than_there_are_controllers() {
     let found = conn.call(&request, 3).await;
     assert_eq!(ErrorCode(found.error_code), ErrorCode::NONE, "{found:?}");
     assert_eq!(found.node_id, BROKERS[0]);
-    tokio::time::timeout(SOON, loaded(&mut conn, "g")).await.expect("the groups are never loaded");
+    tokio::time::timeout(TIMEOUT, loaded(&mut conn, "g"))
+        .await
+        .expect("the groups are never loaded");
     join_alone(&mut conn, "g", &["t"]).await;
     for node in cluster.nodes.into_iter().flatten() {
         node.abort().await;
@@ -190,10 +192,10 @@ async fn groups_are_served_by_fewer_brokers_than_there_are_controllers() {
 async fn broker_without_controllers_gives_actionable_error() {
     let dir = TempDir::new().unwrap();
     let alone = BrokerConfig::local(dir.path()).with("process.roles", "broker");
-    let refused = Broker::start(alone.clone()).await.unwrap_err();
-    assert!(matches!(refused, StartError::Roles(_)), "{refused}");
-    assert!(refused.to_string().contains("controller.quorum.bootstrap.servers"), "{refused}");
+    let rejected = Broker::start(alone.clone()).await.unwrap_err();
+    assert!(matches!(rejected, StartError::Roles(_)), "{rejected}");
+    assert!(rejected.to_string().contains("controller.quorum.bootstrap.servers"), "{rejected}");
     let itself = alone.with("controller.quorum.voters", "0@127.0.0.1:1");
-    let refused = Broker::start(itself).await.unwrap_err();
-    assert!(refused.to_string().contains("add the controller role"), "{refused}");
+    let rejected = Broker::start(itself).await.unwrap_err();
+    assert!(rejected.to_string().contains("add the controller role"), "{rejected}");
 }

@@ -55,7 +55,7 @@ fn beat(member_epoch: i32) -> Request {
 }
 
 /// Sends heartbeats until the member has tasks.
-async fn until_assigned(conn: &mut Conn) -> StreamsGroupHeartbeatResponse {
+async fn wait_for_assignment(conn: &mut Conn) -> StreamsGroupHeartbeatResponse {
     let mut response = conn.call(&join("log", -1), 0).await;
     for _ in 0..1_000 {
         assert_eq!(response.error_code, 0, "{:?}", response.error_message);
@@ -72,7 +72,7 @@ async fn until_assigned(conn: &mut Conn) -> StreamsGroupHeartbeatResponse {
 async fn group_gets_topics_and_tasks_and_survives_restart() {
     let mut broker = start().await;
     let mut conn = find(&broker, GROUP).await;
-    let assigned = until_assigned(&mut conn).await;
+    let assigned = wait_for_assignment(&mut conn).await;
     let epoch = assigned.member_epoch;
     assert_eq!(assigned.active_tasks.unwrap()[0].partitions, [0, 1]);
     let log = DescribeConfigsResource {
@@ -118,10 +118,10 @@ fn admin(broker: &TestBroker) -> client::Admin {
 #[tokio::test]
 async fn our_client_describes_a_group() {
     let broker = start().await;
-    until_assigned(&mut find(&broker, GROUP).await).await;
+    wait_for_assignment(&mut find(&broker, GROUP).await).await;
     let group = admin(&broker).describe_group(GROUP).await.unwrap();
     assert_eq!((&*group.state, &*group.protocol_type), ("Stable", "streams"));
-    assert_eq!(group.members.iter().map(|of| &*of.member_id).collect::<Vec<_>>(), ["a"]);
+    assert_eq!(group.members.iter().map(|item| &*item.member_id).collect::<Vec<_>>(), ["a"]);
     let missing = admin(&broker).describe_group("other").await.unwrap_err();
     assert_eq!(missing.code(), Some(ErrorCode::GROUP_ID_NOT_FOUND));
 }
@@ -131,8 +131,8 @@ async fn reports_topic_creation_failure_to_members() {
     let broker = start().await;
     let mut conn = find(&broker, GROUP).await;
     for name in ["no spaces", "__consumer_offsets"] {
-        let refused = conn.call(&join(name, 1), 0).await;
-        assert_eq!(ErrorCode(refused.error_code), ErrorCode::STREAMS_INVALID_TOPOLOGY, "{name}");
+        let rejected = conn.call(&join(name, 1), 0).await;
+        assert_eq!(ErrorCode(rejected.error_code), ErrorCode::STREAMS_INVALID_TOPOLOGY, "{name}");
     }
     let status = conn.call(&join("log", 3), 0).await.status.unwrap().remove(0);
     assert_eq!(status.status_code, 3);
@@ -143,7 +143,7 @@ async fn reports_topic_creation_failure_to_members() {
 async fn supports_per_group_configs_and_requires_feature() {
     let broker = start().await;
     let mut conn = find(&broker, GROUP).await;
-    for (key, value, want) in [
+    for (key, value, expected) in [
         ("streams.heartbeat.interval.ms", "6000", ErrorCode::NONE),
         ("streams.session.timeout.ms", "1000", ErrorCode::INVALID_CONFIG),
         ("streams.num.standby.replicas", "2", ErrorCode::NONE),
@@ -152,9 +152,9 @@ async fn supports_per_group_configs_and_requires_feature() {
     ] {
         let (code, message) =
             alter(&mut conn, GROUP_RESOURCE, GROUP, &[(key, 0, Some(value))]).await;
-        assert_eq!(code, want, "{key}: {message}");
+        assert_eq!(code, expected, "{key}: {message}");
     }
-    assert_eq!(until_assigned(&mut conn).await.heartbeat_interval_ms, 6_000);
+    assert_eq!(wait_for_assignment(&mut conn).await.heartbeat_interval_ms, 6_000);
 
     let feature = "streams.version".into();
     let off =

@@ -15,7 +15,7 @@ use tokio::net::TcpStream;
 
 /// Allocates addresses before binding, from process-specific loopback IPs and non-ephemeral ports.
 /// Probing for a free port would race with other tests.
-pub(crate) fn own_addresses(count: usize) -> Vec<SocketAddr> {
+pub(crate) fn reserve_addresses(count: usize) -> Vec<SocketAddr> {
     static NEXT_PORT: AtomicU16 = AtomicU16::new(20_000);
     // Process ids have 22 bits. Avoid the shared 127.0 prefix.
     let [_, a, b, c] = std::process::id().to_be_bytes();
@@ -47,11 +47,11 @@ impl TestBroker {
                 .collect(),
             handle: None,
         };
-        broker.up().await;
+        broker.launch().await;
         broker
     }
 
-    async fn up(&mut self) {
+    async fn launch(&mut self) {
         let mut config = BrokerConfig::local(self.dir.path());
         for (key, value) in &self.properties {
             config = config.with(key, value);
@@ -84,7 +84,7 @@ impl TestBroker {
         if let Some(handle) = self.handle.take() {
             handle.shutdown().await.unwrap();
         }
-        self.up().await;
+        self.launch().await;
     }
 
     pub(crate) async fn create(&self, topics: &[(&str, i32)]) {
@@ -122,9 +122,9 @@ impl Conn {
     pub(crate) async fn call<R: Request>(&mut self, request: &R, version: i16) -> R::Response {
         self.send(request, version).await;
         let len = self.stream.read_u32().await.unwrap();
-        let mut answer = vec![0; len as usize];
-        self.stream.read_exact(&mut answer).await.unwrap();
-        let (id, response) = frame::decode_response::<R>(Bytes::from(answer), version).unwrap();
+        let mut response = vec![0; len as usize];
+        self.stream.read_exact(&mut response).await.unwrap();
+        let (id, response) = frame::decode_response::<R>(Bytes::from(response), version).unwrap();
         assert_eq!(id, self.next);
         response
     }

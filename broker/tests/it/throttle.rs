@@ -17,14 +17,14 @@ use protocol::{ErrorCode, Str};
 
 use crate::cluster_protocol::http;
 use crate::support::Conn;
-use crate::three::Cluster;
+use crate::test_cluster::Cluster;
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const RATE: u64 = 30_000;
 const RECORD: usize = 10_000;
 const RECORDS: usize = 60;
 /// Allowed burst above the rate: one second's quota plus the last batch.
-const BEYOND: u64 = RATE + 2 * RECORD as u64;
+const MAX_BURST: u64 = RATE + 2 * RECORD as u64;
 
 async fn conn(cluster: &Cluster) -> Conn {
     Conn::to(cluster.addrs[0]).await
@@ -43,8 +43,8 @@ async fn topic(cluster: &Cluster, name: &'static str, brokers: &[i32]) {
     };
     let request =
         CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
-    let answer = conn(cluster).await.call(&request, 7).await;
-    assert_eq!(ErrorCode(answer.topics[0].error_code), ErrorCode::NONE);
+    let response = conn(cluster).await.call(&request, 7).await;
+    assert_eq!(ErrorCode(response.topics[0].error_code), ErrorCode::NONE);
     write(&cluster.client(), name, RECORDS).await;
 }
 
@@ -72,8 +72,8 @@ async fn set(cluster: &Cluster, kind: i8, name: &str, configs: &[(&str, &str)]) 
     };
     let request =
         IncrementalAlterConfigsRequest { resources: vec![resource], ..Default::default() };
-    let answer = conn(cluster).await.call(&request, 1).await;
-    assert_eq!(ErrorCode(answer.responses[0].error_code), ErrorCode::NONE, "{answer:?}");
+    let response = conn(cluster).await.call(&request, 1).await;
+    assert_eq!(ErrorCode(response.responses[0].error_code), ErrorCode::NONE, "{response:?}");
 }
 
 async fn reassign(cluster: &Cluster, topic: &str, brokers: &[i32]) {
@@ -82,20 +82,20 @@ async fn reassign(cluster: &Cluster, topic: &str, brokers: &[i32]) {
     let topics = vec![ReassignableTopic { name: Str::copy(topic), partitions }];
     let request =
         AlterPartitionReassignmentsRequest { timeout_ms: 10_000, topics, ..Default::default() };
-    let answer = conn(cluster).await.call(&request, 0).await;
-    let code = answer.responses[0].partitions[0].error_code;
+    let response = conn(cluster).await.call(&request, 0).await;
+    let code = response.responses[0].partitions[0].error_code;
     assert_eq!(ErrorCode(code), ErrorCode::NONE);
 }
 
 /// Returns the throttled bytes that a broker received or sent.
 async fn throttled(cluster: &Cluster, broker: usize, direction: &str) -> u64 {
-    counted(cluster, broker, &format!("throttled_replication_bytes_{direction}")).await
+    counter(cluster, broker, &format!("throttled_replication_bytes_{direction}")).await
 }
 
-async fn counted(cluster: &Cluster, broker: usize, what: &str) -> u64 {
+async fn counter(cluster: &Cluster, broker: usize, metric: &str) -> u64 {
     let addr = cluster.brokers[broker].as_ref().unwrap().admin_addr().unwrap();
     let (_, text) = http(addr, "GET", "/metrics").await;
-    let name = format!("vltava_broker_{what}_total ");
+    let name = format!("vltava_broker_{metric}_total ");
     let line = text.lines().find_map(|line| line.strip_prefix(&name));
     line.unwrap_or_else(|| panic!("no {name} in {text}")).trim().parse().unwrap()
 }
@@ -106,10 +106,10 @@ async fn in_sync(client: &Client, topic: &str) -> Vec<i32> {
 }
 
 /// Asserts that a reassignment stays within the rate for a few seconds, then lets it finish.
-async fn keeps_to_the_rate(
+async fn assert_within_rate(
     cluster: &Cluster,
     topic: &'static str,
-    begun: Instant,
+    started: Instant,
     lift: impl AsyncFnOnce(),
 ) {
     let client = cluster.client();
@@ -117,12 +117,12 @@ async fn keeps_to_the_rate(
     loop {
         // Read the bytes before the clock, so that a delay can only loosen the bound.
         let taken = throttled(cluster, 3, "in").await;
-        let allowed = RATE * begun.elapsed().as_millis() as u64 / 1_000 + BEYOND;
+        let allowed = RATE * started.elapsed().as_millis() as u64 / 1_000 + MAX_BURST;
         assert!(taken <= allowed, "{taken} bytes, {allowed} allowed");
         if taken > 3 * RATE {
             break;
         }
-        assert!(watched.elapsed() < SOON, "nothing moves: {taken} bytes");
+        assert!(watched.elapsed() < TIMEOUT, "nothing moves: {taken} bytes");
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     // In-sync replicas are not throttled.
@@ -130,7 +130,7 @@ async fn keeps_to_the_rate(
     lift().await;
     let lifted = Instant::now();
     while !in_sync(&client, topic).await.contains(&3) {
-        assert!(lifted.elapsed() < SOON, "the move never ends");
+        assert!(lifted.elapsed() < TIMEOUT, "the move never ends");
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
 }
@@ -141,11 +141,11 @@ async fn reassignments_respect_bandwidth_limit() {
     topic(&cluster, "t", &[0, 1, 2]).await;
     assert_eq!(throttled(&cluster, 1, "in").await, 0, "nothing was throttled so far");
     let key = "reassignment.replication.throttled.rate";
-    let begun = Instant::now();
+    let started = Instant::now();
     set(&cluster, 4, "", &[(key, &RATE.to_string())]).await;
     reassign(&cluster, "t", &[0, 1, 3]).await;
     let lift = async || set(&cluster, 4, "", &[(key, "9223372036854775807")]).await;
-    keeps_to_the_rate(&cluster, "t", begun, lift).await;
+    assert_within_rate(&cluster, "t", started, lift).await;
     assert!(throttled(&cluster, 0, "out").await > 2 * RATE, "the leader counts it too");
     assert_eq!(throttled(&cluster, 1, "in").await, 0, "in sync all the time");
     cluster.end().await;
@@ -158,7 +158,7 @@ async fn listed_replicas_respect_leader_and_follower_throttles() {
         let cluster = Cluster::start(4).await;
         topic(&cluster, "t", &[0, 1, 2]).await;
         let rate = format!("{side}.replication.throttled.rate");
-        let begun = Instant::now();
+        let started = Instant::now();
         for broker in ["0", "1", "2", "3"] {
             set(&cluster, 4, broker, &[(&rate, &RATE.to_string())]).await;
         }
@@ -178,7 +178,7 @@ async fn listed_replicas_respect_leader_and_follower_throttles() {
                 set(&cluster, 4, broker, &[(&rate, "1000000000")]).await;
             }
         };
-        keeps_to_the_rate(&cluster, "t", begun, lift).await;
+        assert_within_rate(&cluster, "t", started, lift).await;
         cluster.end().await;
     }
 }
@@ -188,26 +188,26 @@ async fn counts_only_reassignment_bytes_once() {
     let cluster = Cluster::start(4).await;
     topic(&cluster, "t", &[0, 1, 2]).await;
     for broker in 0..4 {
-        assert_eq!(counted(&cluster, broker, "reassignment_bytes_in").await, 0, "no move");
+        assert_eq!(counter(&cluster, broker, "reassignment_bytes_in").await, 0, "no move");
     }
     reassign(&cluster, "t", &[3, 1, 2]).await;
-    let (client, begun) = (cluster.client(), Instant::now());
+    let (client, started) = (cluster.client(), Instant::now());
     let moved = async || {
         let described = client.admin().describe_topics(&["t".to_owned()]).await.unwrap();
         described[0].partitions[0].replicas == [3, 1, 2]
     };
     while !moved().await {
-        assert!(begun.elapsed() < SOON, "the move never ends");
+        assert!(started.elapsed() < TIMEOUT, "the move never ends");
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     // Replication to existing replicas does not count.
     write(&client, "t", 1).await;
-    let taken = counted(&cluster, 3, "reassignment_bytes_in").await;
+    let taken = counter(&cluster, 3, "reassignment_bytes_in").await;
     let records = (RECORDS * RECORD) as u64;
     assert!((records..records + records / 10).contains(&taken), "{taken} bytes of {records}");
-    assert_eq!(counted(&cluster, 0, "reassignment_bytes_out").await, taken);
+    assert_eq!(counter(&cluster, 0, "reassignment_bytes_out").await, taken);
     for broker in 0..3 {
-        assert_eq!(counted(&cluster, broker, "reassignment_bytes_in").await, 0);
+        assert_eq!(counter(&cluster, broker, "reassignment_bytes_in").await, 0);
     }
     cluster.end().await;
 }

@@ -17,8 +17,8 @@ use transport::Properties;
 
 use crate::cluster::{create, in_sync, producer, read_all, write};
 use crate::listeners::DEADLINE;
-use crate::support::own_addresses;
-use crate::three::Cluster;
+use crate::support::reserve_addresses;
+use crate::test_cluster::Cluster;
 use crate::wire::Conn;
 
 fn security(keys: Properties) -> ClientSecurity {
@@ -58,7 +58,7 @@ async fn serves(addr: SocketAddr, keys: Properties) -> bool {
 
 async fn serve_files_over_tls() {
     let (dir, authority) = (TempDir::new().unwrap(), Authority::new("ours"));
-    let controller = own_addresses(1)[0];
+    let controller = reserve_addresses(1)[0];
     // Matches the properties of a single-node Kafka.
     let config = secured(BrokerConfig::local(dir.path()), &authority)
         .with("listeners", &format!("INTERNAL://:9092,CONTROLLER://{controller}"))
@@ -93,7 +93,7 @@ async fn only_clients_with_a_valid_certificate_write_and_read() {
 }
 
 /// Restarts each broker with TLS while `client` produces. Returns the final record count.
-async fn roll(
+async fn rolling_restart(
     cluster: &mut Cluster,
     authority: &Authority,
     allows_plaintext: &str,
@@ -124,13 +124,13 @@ async fn roll(
     next.into_inner()
 }
 
-async fn change_to_tls() {
+async fn migrate_to_tls() {
     let (mut cluster, authority) = (Cluster::start(3).await, Authority::new("ours"));
     let plain = cluster.client();
     create(&plain, "t", 3).await;
-    let written = roll(&mut cluster, &authority, "true", (&plain, 0)).await;
+    let written = rolling_restart(&mut cluster, &authority, "true", (&plain, 0)).await;
     let encrypted = client(cluster.addrs[2], &authority);
-    let written = roll(&mut cluster, &authority, "false", (&encrypted, written)).await;
+    let written = rolling_restart(&mut cluster, &authority, "false", (&encrypted, written)).await;
     for addr in &cluster.addrs {
         assert!(!serves_plain_text(*addr).await);
     }
@@ -141,5 +141,5 @@ async fn change_to_tls() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn migrates_to_tls_in_two_rolling_restarts_without_data_loss() {
-    tokio::time::timeout(DEADLINE, change_to_tls()).await.unwrap();
+    tokio::time::timeout(DEADLINE, migrate_to_tls()).await.unwrap();
 }

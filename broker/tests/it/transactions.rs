@@ -2,10 +2,10 @@
 
 mod cluster;
 mod committers;
-mod damaged;
-mod endings;
+mod corruption;
+mod disabled;
+mod end_txn;
 mod ids;
-mod off;
 mod offsets;
 mod partitions;
 mod topic;
@@ -54,9 +54,9 @@ fn init_request(id: &str, last: Producer) -> InitProducerIdRequest {
 
 /// Sends InitProducerId and retries on retriable errors.
 async fn init_as(conn: &mut Conn, request: &InitProducerIdRequest) -> InitProducerIdResponse {
-    let mut answer = conn.call(request, 5).await;
+    let mut response = conn.call(request, 5).await;
     for _ in 0..3_000 {
-        match ErrorCode(answer.error_code) {
+        match ErrorCode(response.error_code) {
             ErrorCode::COORDINATOR_LOAD_IN_PROGRESS
             | ErrorCode::COORDINATOR_NOT_AVAILABLE
             | ErrorCode::CONCURRENT_TRANSACTIONS => {
@@ -64,15 +64,15 @@ async fn init_as(conn: &mut Conn, request: &InitProducerIdRequest) -> InitProduc
             }
             _ => break,
         }
-        answer = conn.call(request, 5).await;
+        response = conn.call(request, 5).await;
     }
-    answer
+    response
 }
 
 async fn init(conn: &mut Conn, id: &str) -> Producer {
-    let answer = init_as(conn, &init_request(id, (-1, -1))).await;
-    assert_eq!(ErrorCode(answer.error_code), ErrorCode::NONE);
-    (answer.producer_id, answer.producer_epoch)
+    let response = init_as(conn, &init_request(id, (-1, -1))).await;
+    assert_eq!(ErrorCode(response.error_code), ErrorCode::NONE);
+    (response.producer_id, response.producer_epoch)
 }
 
 /// Adds or verifies partitions of `t`. Returns one error code per partition.
@@ -103,13 +103,13 @@ async fn add(
         };
         AddPartitionsToTxnRequest { transactions: vec![transaction], ..Default::default() }
     };
-    let mut answer = conn.call(&request, version).await;
-    let results = match answer.results_by_transaction.pop() {
+    let mut response = conn.call(&request, version).await;
+    let results = match response.results_by_transaction.pop() {
         Some(result) => result.topic_results,
-        None => answer.results_by_topic_v3_and_below,
+        None => response.results_by_topic_v3_and_below,
     };
     let codes = results.into_iter().flat_map(|topic| topic.results_by_partition);
-    codes.map(|of| ErrorCode(of.partition_error_code)).collect()
+    codes.map(|item| ErrorCode(item.partition_error_code)).collect()
 }
 
 /// Ends a transaction. Returns the next producer id and epoch, if the response has them.
@@ -125,9 +125,9 @@ async fn end(
         producer_epoch: producer.1,
         committed,
     };
-    let answer = conn.call(&request, version).await;
-    ErrorCode(answer.error_code).ok()?;
-    Ok((answer.producer_id, answer.producer_epoch))
+    let response = conn.call(&request, version).await;
+    ErrorCode(response.error_code).ok()?;
+    Ok((response.producer_id, response.producer_epoch))
 }
 
 async fn state(conn: &mut Conn, id: &str) -> String {
@@ -135,8 +135,8 @@ async fn state(conn: &mut Conn, id: &str) -> String {
     conn.call(&request, 0).await.transaction_states[0].transaction_state.to_string()
 }
 
-async fn reaches(conn: &mut Conn, id: &str, wanted: &str) {
-    while state(conn, id).await != wanted {
+async fn wait_for_state(conn: &mut Conn, id: &str, expected: &str) {
+    while state(conn, id).await != expected {
         tokio::task::yield_now().await;
     }
 }

@@ -89,7 +89,7 @@ async fn every_version_of_metadata_describes_and_creates() {
 }
 
 #[tokio::test]
-async fn an_unknown_version_of_api_versions_is_answered_in_version_0() {
+async fn unknown_api_versions_version_gets_v0_response() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;
@@ -121,7 +121,7 @@ async fn every_version_of_list_offsets_finds_by_position_and_timestamp() {
     conn.create(TOPIC, &[]).await;
     conn.produce(TOPIC, batch(&["a", "b", "c"])).await;
     for version in ListOffsetsRequest::VERSIONS {
-        for (timestamp, want) in [(-1, 3), (-2, 0), (1_001, 1), (0, 0), (9_999, -1)] {
+        for (timestamp, expected) in [(-1, 3), (-2, 0), (1_001, 1), (0, 0), (9_999, -1)] {
             let partition = ListOffsetsPartition { timestamp, ..Default::default() };
             let topic = ListOffsetsTopic { name: TOPIC.into(), partitions: vec![partition] };
             let request = ListOffsetsRequest { topics: vec![topic], ..Default::default() };
@@ -129,7 +129,7 @@ async fn every_version_of_list_offsets_finds_by_position_and_timestamp() {
             let partition = &response.topics[0].partitions[0];
             assert_eq!(
                 (partition.error_code, partition.offset),
-                (0, want),
+                (0, expected),
                 "v{version} {timestamp}"
             );
         }

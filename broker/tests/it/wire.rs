@@ -58,8 +58,9 @@ impl Conn {
     /// Reads the next response. Panics unless its correlation id is `id`.
     pub(crate) async fn receive<R: Request>(&mut self, version: i16, id: i32) -> R::Response {
         let frame = self.frame().await.expect("the broker answers");
-        let (answered, response) = frame::decode_response::<R>(frame, version).expect("a response");
-        assert_eq!(answered, id, "responses come in the order of requests");
+        let (correlation_id, response) =
+            frame::decode_response::<R>(frame, version).expect("a response");
+        assert_eq!(correlation_id, id, "responses come in the order of requests");
         response
     }
 

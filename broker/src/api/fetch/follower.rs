@@ -5,7 +5,7 @@ use replica::Registration;
 
 use super::{Fetch, RACK_VERSION, READ_COMMITTED};
 use crate::context::Broker;
-use crate::partition::{Reader, part};
+use crate::partition::{Reader, read_request_for};
 use crate::session::RequestContext;
 
 /// Identifies the fetcher and looks up its registration.
@@ -28,42 +28,43 @@ pub(super) fn reader(broker: &Broker, ctx: &RequestContext, request: &FetchReque
 
 impl Fetch {
     /// Updates follower state once per fetch, not again while waiting for records.
-    pub(super) fn note_follower(&mut self) {
+    pub(super) fn update_follower_state(&mut self) {
         if !matches!(self.reader, Reader::Follower { .. }) {
             return;
         }
         let view = self.broker.partitions.view();
-        let mut noted = Vec::new();
+        let mut updates = Vec::new();
         let mut may_join = false;
         // Piggyback the high watermark on the next records, since sending it alone doubles the
         // round trips (KAFKA-9731). Only consumers that read from followers need it sooner.
-        let reports_immediately = self.broker.reads_near;
+        let reports_immediately = self.broker.fetch_from_follower;
         for topic in &self.request.topics {
             let hosted = self.find(&view, topic);
-            for wanted in &topic.partitions {
-                let found = hosted.and_then(|topic| topic.partition(wanted.partition));
-                noted.push(found.and_then(|partition| {
-                    let request = part(wanted, self.reader, 0, 0);
-                    let taken = partition.note_follower(&request).map_err(|error| error.code())?;
-                    may_join |= taken.may_join;
-                    Ok(taken.has_news && reports_immediately)
+            for requested in &topic.partitions {
+                let found = hosted.and_then(|topic| topic.partition(requested.partition));
+                updates.push(found.and_then(|partition| {
+                    let request = read_request_for(requested, self.reader, 0, 0);
+                    let update =
+                        partition.update_follower_state(&request).map_err(|error| error.code())?;
+                    may_join |= update.may_join;
+                    Ok(update.has_news && reports_immediately)
                 }));
             }
         }
         if may_join {
-            self.broker.partitions.isr_wanted().notify_one();
+            self.broker.partitions.isr_expansion_needed().notify_one();
         }
-        self.noted = noted;
+        self.updates = updates;
     }
 
     /// Records the high watermarks sent to a follower.
-    pub(super) fn tell_follower(&self, id: i32, response: &FetchResponse) {
+    pub(super) fn record_sent_high_watermarks(&self, id: i32, response: &FetchResponse) {
         let view = self.broker.partitions.view();
-        for (asked, topic) in self.request.topics.iter().zip(&response.responses) {
-            let Ok(hosted) = self.find(&view, asked) else { continue };
+        for (requested, topic) in self.request.topics.iter().zip(&response.responses) {
+            let Ok(hosted) = self.find(&view, requested) else { continue };
             for data in topic.partitions.iter().filter(|data| data.high_watermark >= 0) {
                 if let Ok(partition) = hosted.partition(data.partition_index) {
-                    partition.told_follower(id, data.high_watermark);
+                    partition.record_sent_high_watermark(id, data.high_watermark);
                 }
             }
         }

@@ -6,20 +6,21 @@ use std::time::Duration;
 use security::quota::Kind;
 
 use crate::context::Broker;
-use crate::quotas::quota_of;
+use crate::quotas::quota_for;
 use crate::session::RequestContext;
 
 /// Returns the largest response that the client's quota allows.
 pub(super) fn max_bytes(broker: &Broker, ctx: &RequestContext) -> i32 {
-    let quota = quota_of(&broker.usage, broker.image().quotas().all(), ctx, Kind::Fetch);
+    let quota = quota_for(&broker.usage, broker.image().quotas().all(), ctx, Kind::Fetch);
     quota.map_or(i32::MAX, |quota| broker.usage.fetch_max_bytes(quota))
 }
 
 /// Charges `bytes` to the quota, or returns the throttle time.
 pub(super) fn take(broker: &Broker, ctx: &RequestContext, bytes: usize) -> Result<(), u64> {
     let (image, now_ms) = (broker.image(), broker.clock.monotonic_ms());
-    let quota = |kind| quota_of(&broker.usage, image.quotas().all(), ctx, kind);
-    match quota(Kind::Request).map(|quota| broker.usage.work(quota, Duration::ZERO, now_ms)) {
+    let quota = |kind| quota_for(&broker.usage, image.quotas().all(), ctx, kind);
+    match quota(Kind::Request).map(|quota| broker.usage.charge_time(quota, Duration::ZERO, now_ms))
+    {
         None | Some(0) => {}
         Some(delay_ms) => return Err(delay_ms),
     }

@@ -9,9 +9,9 @@
 //! either order. A full fetch is therefore answered immediately, and updates follower state only
 //! when its session continues, which an abandoned one never does.
 //!
-//! * [`round`]: one read pass of a fetch.
+//! * [`result`]: one read pass of a fetch.
 
-mod round;
+mod read;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,10 +27,10 @@ use super::{Fetch, MAX_WAIT_MS, encode_response};
 use crate::connection::Reply;
 use crate::context::Broker;
 use crate::fetch_sessions::cache::Session;
-use crate::fetch_sessions::{FIRST_EPOCH, following};
-use crate::partition::{PartitionRead, Reader, part};
+use crate::fetch_sessions::{FIRST_EPOCH, next_id_or_epoch};
+use crate::partition::{PartitionRead, Reader, read_request_for};
 use crate::session::{CloseReason, RequestContext};
-use round::Round;
+use read::ReadResult;
 
 struct SessionFetch {
     fetch: Fetch,
@@ -38,7 +38,7 @@ struct SessionFetch {
     /// Whether the response includes unchanged partitions.
     full: bool,
     /// Partitions rejected up front.
-    refused: Vec<(Uuid, PartitionData)>,
+    rejected: Vec<(Uuid, PartitionData)>,
     /// The slots to read: those in the request and those with changes.
     list: Mutex<Vec<u32>>,
 }
@@ -51,7 +51,7 @@ pub(super) fn handle(
 ) -> Result<Reply, CloseReason> {
     let slots = broker.configs.static_long("max.incremental.fetch.session.cache.slots");
     let slots = usize::try_from(slots).unwrap_or(0);
-    let session = match broker.sessions.of(&request, reader, slots) {
+    let session = match broker.sessions.get_or_create(&request, reader, slots) {
         Ok(session) => session,
         Err(code) => {
             let response = FetchResponse { error_code: code.0, ..Default::default() };
@@ -64,28 +64,28 @@ pub(super) fn handle(
         ctx,
         request,
         reader,
-        noted: Vec::new(),
-        refused: Vec::new(),
+        updates: Vec::new(),
+        denied: Vec::new(),
     };
-    let (refused, list) = (Vec::new(), Mutex::default());
-    let mut fetch = SessionFetch { fetch, session, full, refused, list };
-    fetch.note();
-    let round = fetch.read(true);
-    if round.must_block {
+    let (rejected, list) = (Vec::new(), Mutex::default());
+    let mut fetch = SessionFetch { fetch, session, full, rejected, list };
+    fetch.apply_request();
+    let result = fetch.read(true);
+    if result.must_block {
         return Ok(Reply::Exclusive(Box::pin(read_blocking(Arc::new(fetch)))));
     }
-    if fetch.is_complete(&round) || fetch.fetch.request.max_wait_ms <= 0 {
-        return Ok(Reply::Now(fetch.encode(round)?));
+    if fetch.is_complete(&result) || fetch.fetch.request.max_wait_ms <= 0 {
+        return Ok(Reply::Now(fetch.encode(result)?));
     }
-    Ok(Reply::Exclusive(Box::pin(wait_for_more(Arc::new(fetch), round.retry_after_ms))))
+    Ok(Reply::Exclusive(Box::pin(wait_for_more(Arc::new(fetch), result.retry_after_ms))))
 }
 
 async fn read_blocking(fetch: Arc<SessionFetch>) -> Result<Vec<Segment>, CloseReason> {
     let reader = Arc::clone(&fetch);
-    let round = tokio::task::spawn_blocking(move || reader.read(false))
+    let result = tokio::task::spawn_blocking(move || reader.read(false))
         .await
         .map_err(|_| CloseReason::Shutdown)?;
-    fetch.encode(round)
+    fetch.encode(result)
 }
 
 async fn wait_for_more(
@@ -99,22 +99,22 @@ async fn wait_for_more(
         let retry = retry_after_ms.map(|ms| Instant::now() + Duration::from_millis(ms));
         let until = retry.map_or(deadline, |at| at.min(deadline));
         // A timeout means that the deadline passed or a throttle expired.
-        tokio::time::timeout_at(until, fetch.session.news.woken()).await.ok();
-        let late = Instant::now() >= deadline || fetch.session.news.is_over();
-        let round = fetch.read(true);
-        retry_after_ms = round.retry_after_ms;
-        if round.must_block {
+        tokio::time::timeout_at(until, fetch.session.events.woken()).await.ok();
+        let expired = Instant::now() >= deadline || fetch.session.events.is_closed();
+        let result = fetch.read(true);
+        retry_after_ms = result.retry_after_ms;
+        if result.must_block {
             return read_blocking(fetch).await;
         }
-        if late || fetch.is_complete(&round) {
-            return fetch.encode(round);
+        if expired || fetch.is_complete(&result) {
+            return fetch.encode(result);
         }
     }
 }
 
 impl SessionFetch {
     /// Applies the request's updated and forgotten partitions.
-    fn note(&mut self) {
+    fn apply_request(&mut self) {
         let view = self.fetch.broker.partitions.view();
         let mut state = self.session.state.lock();
         let (state, list) = (&mut *state, self.list.get_mut());
@@ -124,50 +124,50 @@ impl SessionFetch {
             }
         }
         // Previously skipped partitions go first, for fairness.
-        let left = std::mem::take(&mut state.left);
-        state.list(left, list);
-        let (mut may_join, mut refused) = (false, Vec::new());
+        let skipped = std::mem::take(&mut state.skipped);
+        state.list(skipped, list);
+        let (mut may_join, mut rejected) = (false, Vec::new());
         for topic in &self.fetch.request.topics {
             let hosted = self.fetch.find(&view, topic);
-            for wanted in &topic.partitions {
-                let key = (topic.topic_id, wanted.partition);
-                let found = hosted.and_then(|topic| topic.partition(wanted.partition));
-                let taken = found.and_then(|partition| {
-                    let request = part(wanted, self.fetch.reader, 0, 0);
-                    let noted = if self.full {
-                        partition.admit_follower(&request).map(|()| Noted::default())
+            for requested in &topic.partitions {
+                let key = (topic.topic_id, requested.partition);
+                let found = hosted.and_then(|topic| topic.partition(requested.partition));
+                let update = found.and_then(|partition| {
+                    let request = read_request_for(requested, self.fetch.reader, 0, 0);
+                    let state_update = if self.full {
+                        partition.validate_follower_fetch(&request).map(|()| Noted::default())
                     } else {
-                        partition.note_follower(&request)
+                        partition.update_follower_state(&request)
                     };
-                    Ok((partition, noted.map_err(ServeError::code)?))
+                    Ok((partition, state_update.map_err(ServeError::code)?))
                 });
-                match taken {
-                    Ok((partition, noted)) => {
-                        may_join |= noted.may_join;
-                        let news = &self.session.news;
-                        list.extend(state.want(key, partition, wanted, news, !self.full));
+                match update {
+                    Ok((partition, state_update)) => {
+                        may_join |= state_update.may_join;
+                        let events = &self.session.events;
+                        list.extend(state.upsert(key, partition, requested, events, !self.full));
                     }
-                    Err(code) => refused.push((key, code)),
+                    Err(code) => rejected.push((key, code)),
                 }
             }
         }
-        if self.fetch.request.session_epoch == following(FIRST_EPOCH) {
-            let (joins, left_out) = state.note_begun(self.fetch.reader);
+        if self.fetch.request.session_epoch == next_id_or_epoch(FIRST_EPOCH) {
+            let (joins, failed) = state.apply_deferred_follower_state(self.fetch.reader);
             may_join |= joins;
-            refused.extend(left_out);
+            rejected.extend(failed);
         }
-        for (key, code) in refused {
+        for (key, code) in rejected {
             state.forget(&key);
-            let data = self.fetch.answer(key.1, PartitionRead::failed(code));
-            self.refused.push((key.0, data));
+            let data = self.fetch.partition_data(key.1, PartitionRead::failed(code));
+            self.rejected.push((key.0, data));
         }
         if may_join {
-            self.fetch.broker.partitions.isr_wanted().notify_one();
+            self.fetch.broker.partitions.isr_expansion_needed().notify_one();
         }
     }
 
-    fn is_complete(&self, round: &Round) -> bool {
+    fn is_complete(&self, result: &ReadResult) -> bool {
         let min_bytes = usize::try_from(self.fetch.request.min_bytes).unwrap_or(0);
-        self.full || round.has_news || round.bytes >= min_bytes
+        self.full || result.has_updates || result.bytes >= min_bytes
     }
 }

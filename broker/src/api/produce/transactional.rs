@@ -16,19 +16,19 @@ use crate::connection::Reply;
 use crate::context::Broker;
 use crate::partition::Verification;
 use crate::session::{CloseReason, RequestContext};
-use crate::transactions::{Writer, verify};
+use crate::transactions::{ProducerContext, verify};
 
 /// First version whose producers know TRANSACTION_ABORTABLE.
 const ABORTABLE_VERSION: i16 = 11;
 /// First version in which producing adds the partition to the transaction (transaction.version 2).
-const ADDS_VERSION: i16 = 12;
+const IMPLICIT_ADD_VERSION: i16 = 12;
 
 /// Each batch's verification, or its error.
-type Shown = Vec<Result<Option<Verification>, ErrorCode>>;
+type Verifications = Vec<Result<Option<Verification>, ErrorCode>>;
 
 /// Batches that begin a transaction in their partition.
 #[derive(Default)]
-struct First {
+struct Unverified {
     producer: Option<(i64, i16)>,
     /// The partitions and their indexes in the request.
     partitions: Vec<(usize, (Str, i32))>,
@@ -39,16 +39,16 @@ pub(super) fn handle(
     broker: &Arc<Broker>,
     ctx: RequestContext,
     request: ProduceRequest,
-    refused: Vec<TopicProduceResponse>,
+    denied: Vec<TopicProduceResponse>,
 ) -> Result<Reply, CloseReason> {
-    let (shown, first) = begin(broker, &ctx, &request);
-    let Some(producer) = first.producer else {
-        return append(broker, ctx, &request, refused, &shown);
+    let (verifications, unverified) = begin(broker, &ctx, &request);
+    let Some(producer) = unverified.producer else {
+        return append(broker, ctx, &request, denied, &verifications);
     };
     let broker = Arc::clone(broker);
     Ok(Reply::Exclusive(Box::pin(async move {
-        let shown = verified(&broker, &ctx, &request, producer).await;
-        match append(&broker, ctx, &request, refused, &shown)? {
+        let verifications = verify_all(&broker, &ctx, &request, producer).await;
+        match append(&broker, ctx, &request, denied, &verifications)? {
             Reply::Now(segments) => Ok(segments),
             Reply::Nothing => Ok(Vec::new()),
             Reply::Later(reply) | Reply::Exclusive(reply) => reply.await,
@@ -58,41 +58,46 @@ pub(super) fn handle(
 }
 
 /// Verifies all partitions with the coordinator in one request.
-async fn verified(
+async fn verify_all(
     broker: &Arc<Broker>,
     ctx: &RequestContext,
     request: &ProduceRequest,
     (producer_id, producer_epoch): (i64, i16),
-) -> Shown {
+) -> Verifications {
     let transactional_id = &request.transactional_id.clone().unwrap_or_default();
-    let adds = ctx.api_version >= ADDS_VERSION;
-    let writer = Writer { transactional_id, producer_id, producer_epoch, adds };
-    let ((mut shown, asked), answers) =
-        verify(&broker.transactions, &broker.cluster, writer, || {
-            let (shown, First { partitions, .. }) = begin(broker, ctx, request);
+    let adds_implicitly = ctx.api_version >= IMPLICIT_ADD_VERSION;
+    let context =
+        ProducerContext { transactional_id, producer_id, producer_epoch, adds_implicitly };
+    let ((mut verifications, requested), codes) =
+        verify(&broker.transactions, &broker.cluster, context, || {
+            let (verifications, Unverified { partitions, .. }) = begin(broker, ctx, request);
             let names = partitions.iter().map(|(_, name)| name.clone()).collect();
-            ((shown, partitions), names)
+            ((verifications, partitions), names)
         })
         .await;
-    for (place, partition) in asked {
-        let answer = answers.get(&partition).copied().unwrap_or(ErrorCode::NOT_COORDINATOR);
-        if answer != ErrorCode::NONE {
-            shown[place] = Err(for_producer(answer, ctx.api_version));
+    for (position, partition) in requested {
+        let code = codes.get(&partition).copied().unwrap_or(ErrorCode::NOT_COORDINATOR);
+        if code != ErrorCode::NONE {
+            verifications[position] = Err(for_producer(code, ctx.api_version));
         }
     }
-    shown
+    verifications
 }
 
 /// Begins the verification of all batches that need one.
-fn begin(broker: &Broker, ctx: &RequestContext, request: &ProduceRequest) -> (Shown, First) {
+fn begin(
+    broker: &Broker,
+    ctx: &RequestContext,
+    request: &ProduceRequest,
+) -> (Verifications, Unverified) {
     let (view, now_ms) = (broker.partitions.view(), broker.clock.now_ms());
-    let (mut shown, mut first) = (Vec::new(), First::default());
-    let mut only = None;
+    let (mut verifications, mut unverified) = (Vec::new(), Unverified::default());
+    let mut sole_producer = None;
     for topic in &request.topic_data {
         let hosted = find(&view, topic, ctx.api_version);
         for data in &topic.partition_data {
-            let place = shown.len();
-            shown.push(Ok(None));
+            let position = verifications.len();
+            verifications.push(Ok(None));
             // The append reports these errors.
             let Ok(partition) = hosted.and_then(|topic| topic.partition(data.index)) else {
                 continue;
@@ -102,32 +107,38 @@ fn begin(broker: &Broker, ctx: &RequestContext, request: &ProduceRequest) -> (Sh
                 continue;
             };
             let producer = (header.producer_id, header.producer_epoch);
-            if *only.get_or_insert(producer) != producer {
-                shown[place] = Err(ErrorCode::INVALID_PRODUCER_ID_MAPPING);
+            if *sole_producer.get_or_insert(producer) != producer {
+                verifications[position] = Err(ErrorCode::INVALID_PRODUCER_ID_MAPPING);
                 continue;
             }
-            let adds = ctx.api_version >= ADDS_VERSION;
+            let adds_implicitly = ctx.api_version >= IMPLICIT_ADD_VERSION;
             let (id, epoch) = producer;
-            let begun = partition.begin_verification(id, epoch, header.base_sequence, adds, now_ms);
-            if let Ok(Some(_)) = begun {
-                first.producer = Some(producer);
-                first.partitions.push((place, (partition.topic.clone(), data.index)));
+            let started = partition.begin_verification(
+                id,
+                epoch,
+                header.base_sequence,
+                adds_implicitly,
+                now_ms,
+            );
+            if let Ok(Some(_)) = started {
+                unverified.producer = Some(producer);
+                unverified.partitions.push((position, (partition.topic.clone(), data.index)));
             }
-            shown[place] = begun;
+            verifications[position] = started;
         }
     }
-    (shown, first)
+    (verifications, unverified)
 }
 
 /// Maps a verification error to a code for this produce version.
-fn for_producer(answer: ErrorCode, version: i16) -> ErrorCode {
-    match answer {
+fn for_producer(code: ErrorCode, version: i16) -> ErrorCode {
+    match code {
         // The producer retries without refreshing its metadata.
         ErrorCode::NETWORK_EXCEPTION
         | ErrorCode::COORDINATOR_LOAD_IN_PROGRESS
         | ErrorCode::COORDINATOR_NOT_AVAILABLE
         | ErrorCode::NOT_COORDINATOR => ErrorCode::NOT_ENOUGH_REPLICAS,
-        ErrorCode::CONCURRENT_TRANSACTIONS if version < ADDS_VERSION => {
+        ErrorCode::CONCURRENT_TRANSACTIONS if version < IMPLICIT_ADD_VERSION => {
             ErrorCode::NOT_ENOUGH_REPLICAS
         }
         ErrorCode::TRANSACTION_ABORTABLE if version < ABORTABLE_VERSION => {

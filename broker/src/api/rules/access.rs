@@ -23,34 +23,45 @@ pub(crate) struct Access<'a> {
     api: ApiKey,
     pub(super) identity: &'a Identity,
     authorizer: &'a Authorizer,
-    can_decide: bool,
+    can_authorize: bool,
 }
 
 impl<'a> Access<'a> {
     /// Returns `None` if there is no authorizer or the request is internal to this node.
-    pub(crate) fn of(broker: &'a Broker, ctx: &'a RequestContext, api: ApiKey) -> Option<Self> {
+    pub(crate) fn for_request(
+        broker: &'a Broker,
+        ctx: &'a RequestContext,
+        api: ApiKey,
+    ) -> Option<Self> {
         let identity = &*ctx.identity;
         let authorizer = broker.authorization.authorizer_for(identity)?;
         // Check before loading the image, so that the image is at least as recent.
-        let can_decide = broker.authorization.can_decide(identity);
+        let can_authorize = broker.authorization.can_authorize(identity);
         let (image, version) = (broker.image(), ctx.api_version);
-        Some(Self { broker, image, version, api, identity, authorizer, can_decide })
+        Some(Self { broker, image, version, api, identity, authorizer, can_authorize })
     }
 
     /// Checks a permission without logging a denial. For filtering listings and for alternative
     /// permissions.
-    pub(crate) fn allows(&self, operation: Operation, of: ResourceType, name: &str) -> bool {
+    pub(crate) fn allows(
+        &self,
+        operation: Operation,
+        resource_type: ResourceType,
+        name: &str,
+    ) -> bool {
         let (acls, Identity { principal, peer, .. }) = (self.image.acls().index(), self.identity);
-        self.can_decide && self.authorizer.allows(acls, principal, peer.ip(), operation, of, name)
+        self.can_authorize
+            && self.authorizer.allows(acls, principal, peer.ip(), operation, resource_type, name)
     }
 
     pub(super) fn allows_on_cluster(&self, operation: Operation) -> bool {
         self.allows(operation, ResourceType::Cluster, CLUSTER)
     }
 
-    pub(super) fn allows_on_any(&self, operation: Operation, of: ResourceType) -> bool {
+    pub(super) fn allows_on_any(&self, operation: Operation, resource_type: ResourceType) -> bool {
         let (acls, Identity { principal, peer, .. }) = (self.image.acls().index(), self.identity);
-        self.can_decide && self.authorizer.allows_on_any(acls, principal, peer.ip(), operation, of)
+        self.can_authorize
+            && self.authorizer.allows_on_any(acls, principal, peer.ip(), operation, resource_type)
     }
 
     /// Requires a permission. A denial is logged, counted and returned as the resource type's error
@@ -58,18 +69,18 @@ impl<'a> Access<'a> {
     pub(crate) fn require(
         &self,
         operation: Operation,
-        of: ResourceType,
+        resource_type: ResourceType,
         name: &str,
     ) -> Result<(), ErrorCode> {
-        if self.allows(operation, of, name) {
+        if self.allows(operation, resource_type, name) {
             return Ok(());
         }
         self.broker.metrics.denial(self.api);
         let denials = &self.broker.authorization.denials;
-        if let Some(left_out) = denials.admit(self.broker.clock.monotonic_ms()) {
-            audit::denied(self.identity, self.api, operation, (of, name), left_out);
+        if let Some(suppressed) = denials.admit(self.broker.clock.monotonic_ms()) {
+            audit::denied(self.identity, self.api, operation, (resource_type, name), suppressed);
         }
-        Err(match of {
+        Err(match resource_type {
             ResourceType::Topic => ErrorCode::TOPIC_AUTHORIZATION_FAILED,
             ResourceType::Group => ErrorCode::GROUP_AUTHORIZATION_FAILED,
             ResourceType::TransactionalId => ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
@@ -88,11 +99,11 @@ impl<'a> Access<'a> {
     pub(super) fn require_for_change(
         &self,
         operation: Operation,
-        of: ResourceType,
+        resource_type: ResourceType,
         name: &str,
     ) -> Result<(), ErrorCode> {
-        self.require(operation, of, name)
-            .inspect(|()| self.log_change(format_args!("{of:?}:{name}")))
+        self.require(operation, resource_type, name)
+            .inspect(|()| self.log_change(format_args!("{resource_type:?}:{name}")))
     }
 
     /// Requires Create on the topic or the cluster.
@@ -104,8 +115,8 @@ impl<'a> Access<'a> {
     }
 
     /// Returns whether the client is connected to a broker rather than a controller.
-    pub(super) fn is_at_broker(&self) -> bool {
-        self.broker.is_broker_to(self.identity)
+    pub(super) fn is_broker_listener(&self) -> bool {
+        self.broker.acts_as_broker_for(self.identity)
     }
 
     /// Logs that the client was allowed to change a resource.
@@ -121,14 +132,15 @@ impl<'a> Access<'a> {
     }
 
     /// Returns the authorized operations as a bit field (KIP-430).
-    pub(super) fn operations(&self, of: ResourceType, name: &str) -> i32 {
-        let own: &[Operation] = match of {
+    pub(super) fn operations(&self, resource_type: ResourceType, name: &str) -> i32 {
+        let specific: &[Operation] = match resource_type {
             ResourceType::Topic => &[Read, Write, Create, Delete, Alter],
             ResourceType::Group => &[Read, Delete],
             ResourceType::Cluster => &[Create, Alter, ClusterAction, IdempotentWrite],
             _ => return 0,
         };
-        let all = own.iter().chain(&[Describe, DescribeConfigs, AlterConfigs]);
-        all.filter(|one| self.allows(**one, of, name)).fold(0, |bits, one| bits | (1 << one.code()))
+        let all = specific.iter().chain(&[Describe, DescribeConfigs, AlterConfigs]);
+        all.filter(|operation| self.allows(**operation, resource_type, name))
+            .fold(0, |bits, operation| bits | (1 << operation.code()))
     }
 }

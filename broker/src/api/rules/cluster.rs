@@ -8,10 +8,10 @@ use protocol::messages::*;
 use super::{ClusterRequest, message};
 
 /// Requests whose response has one error code, and with `message` a text for it.
-macro_rules! refused_by_code {
+macro_rules! impl_error_response {
     ($($request:ident -> $response:ident $(with $message:ident)?;)*) => {$(
         impl ClusterRequest for $request {
-            fn refusal(&self, error: ErrorCode) -> $response {
+            fn error_response(&self, error: ErrorCode) -> $response {
                 let mut response = $response::default();
                 response.error_code = error.0;
                 $(response.error_message = $message(error);)?
@@ -21,7 +21,7 @@ macro_rules! refused_by_code {
     )*};
 }
 
-refused_by_code! {
+impl_error_response! {
     AddRaftVoterRequest -> AddRaftVoterResponse with message;
     AllocateProducerIdsRequest -> AllocateProducerIdsResponse;
     AlterPartitionRequest -> AlterPartitionResponse;
@@ -40,7 +40,7 @@ refused_by_code! {
 }
 
 impl ClusterRequest for CreateAclsRequest {
-    fn refusal(&self, error: ErrorCode) -> CreateAclsResponse {
+    fn error_response(&self, error: ErrorCode) -> CreateAclsResponse {
         let result = AclCreationResult { error_code: error.0, error_message: message(error) };
         CreateAclsResponse { results: vec![result; self.creations.len()], ..Default::default() }
     }
@@ -52,7 +52,7 @@ impl ClusterRequest for CreateAclsRequest {
 }
 
 impl ClusterRequest for DeleteAclsRequest {
-    fn refusal(&self, error: ErrorCode) -> DeleteAclsResponse {
+    fn error_response(&self, error: ErrorCode) -> DeleteAclsResponse {
         let (error_code, error_message) = (error.0, message(error));
         let result = DeleteAclsFilterResult { error_code, error_message, ..Default::default() };
         DeleteAclsResponse {

@@ -6,12 +6,17 @@ use protocol::messages::*;
 use security::acl::Operation::{self, AlterConfigs, DescribeConfigs};
 use security::acl::ResourceType;
 
-use super::{Access, Verdict, message, take_denied};
+use super::{Access, Decision, message, take_denied};
 use crate::api::resource::{CLIENT_METRICS, GROUP, LOGGERS, TOPIC};
 
 /// Authorizes topic and group configs against that resource, and all others against the cluster.
-fn require(access: &Access<'_>, operation: Operation, of: i8, name: &str) -> Result<(), ErrorCode> {
-    match of {
+fn require(
+    access: &Access<'_>,
+    operation: Operation,
+    resource_type: i8,
+    name: &str,
+) -> Result<(), ErrorCode> {
+    match resource_type {
         TOPIC => access.require(operation, ResourceType::Topic, name),
         GROUP => access.require(operation, ResourceType::Group, name),
         _ => access.require_on_cluster(operation),
@@ -21,18 +26,19 @@ fn require(access: &Access<'_>, operation: Operation, of: i8, name: &str) -> Res
 pub(crate) fn describe(
     access: &Access<'_>,
     request: &mut DescribeConfigsRequest,
-) -> Verdict<DescribeConfigsResponse> {
-    Verdict::each(
+) -> Decision<DescribeConfigsResponse> {
+    Decision::for_each_item(
         &mut request.resources,
         |response: &mut DescribeConfigsResponse| &mut response.results,
-        |of| {
+        |resource| {
             let error =
-                require(access, DescribeConfigs, of.resource_type, &of.resource_name).err()?;
+                require(access, DescribeConfigs, resource.resource_type, &resource.resource_name)
+                    .err()?;
             Some(DescribeConfigsResult {
                 error_code: error.0,
                 error_message: message(error),
-                resource_type: of.resource_type,
-                resource_name: of.resource_name.clone(),
+                resource_type: resource.resource_type,
+                resource_name: resource.resource_name.clone(),
                 configs: Vec::new(),
             })
         },
@@ -42,43 +48,46 @@ pub(crate) fn describe(
 /// Generates the identical rules of the two APIs that alter configs.
 macro_rules! alter {
     ($rule:ident, $request:ident -> $response:ident, $results:ident) => {
-        pub(crate) fn $rule(access: &Access<'_>, request: &mut $request) -> Verdict<$response> {
+        pub(crate) fn $rule(access: &Access<'_>, request: &mut $request) -> Decision<$response> {
             let resources = &mut request.resources;
             let denied = take_denied(
                 resources,
-                |of| (of.resource_type, of.resource_name.clone()),
-                |of| require(access, AlterConfigs, of.resource_type, &of.resource_name),
+                |item| (item.resource_type, item.resource_name.clone()),
+                |item| require(access, AlterConfigs, item.resource_type, &item.resource_name),
             );
-            for of in resources.iter().filter(|_| !request.validate_only) {
-                let keys = of.configs.iter().map(|config| config.name.as_str());
-                log_change(access, of.resource_type, &of.resource_name, keys.collect());
+            for item in resources.iter().filter(|_| !request.validate_only) {
+                let keys = item.configs.iter().map(|config| config.name.as_str());
+                log_change(access, item.resource_type, &item.resource_name, keys.collect());
             }
-            let refused = denied.into_iter().map(|((resource_type, resource_name), error)| {
-                $results::AlterConfigsResourceResponse {
-                    error_code: error.0,
-                    error_message: message(error),
-                    resource_type,
-                    resource_name,
-                }
-            });
-            Verdict::with_rejected(refused.collect(), resources.is_empty(), |of: &mut $response| {
-                &mut of.responses
-            })
+            let denied_results =
+                denied.into_iter().map(|((resource_type, resource_name), error)| {
+                    $results::AlterConfigsResourceResponse {
+                        error_code: error.0,
+                        error_message: message(error),
+                        resource_type,
+                        resource_name,
+                    }
+                });
+            Decision::with_denied(
+                denied_results.collect(),
+                resources.is_empty(),
+                |item: &mut $response| &mut item.responses,
+            )
         }
     };
 }
 
 alter!(alter, AlterConfigsRequest -> AlterConfigsResponse, alter_configs_response);
-alter!(alter_some, IncrementalAlterConfigsRequest -> IncrementalAlterConfigsResponse, incremental_alter_configs_response);
+alter!(incremental_alter, IncrementalAlterConfigsRequest -> IncrementalAlterConfigsResponse, incremental_alter_configs_response);
 
 /// Logs only the keys, since values may be secrets.
-fn log_change(access: &Access<'_>, of: i8, name: &str, keys: Vec<&str>) {
-    let of = match of {
+fn log_change(access: &Access<'_>, resource_type: i8, name: &str, keys: Vec<&str>) {
+    let resource_type = match resource_type {
         TOPIC => "Topic",
         GROUP => "Group",
         LOGGERS => "BrokerLogger",
         CLIENT_METRICS => "ClientMetrics",
         _ => "Broker",
     };
-    access.log_change(format_args!("{of}:{name} ({})", keys.join(", ")));
+    access.log_change(format_args!("{resource_type}:{name} ({})", keys.join(", ")));
 }

@@ -6,17 +6,17 @@ use protocol::{ErrorCode, Str};
 use security::acl::Operation::{Delete, Describe};
 use security::acl::ResourceType::{Group, Topic};
 
-use super::groups::if_served;
-use super::{Access, Verdict};
+use super::groups::unless_disabled;
+use super::{Access, Decision};
 
 /// Why a group is not described to a client that may describe the group itself.
 const HAS_HIDDEN_TOPICS: &str = "The group uses topics that the client may not describe.";
 
-pub(crate) fn list(access: &Access<'_>, _: &mut ListGroupsRequest) -> Verdict<ListGroupsResponse> {
+pub(crate) fn list(access: &Access<'_>, _: &mut ListGroupsRequest) -> Decision<ListGroupsResponse> {
     if access.allows_on_cluster(Describe) {
-        return Verdict::Serve;
+        return Decision::Allow;
     }
-    Verdict::amend(|access, response: &mut ListGroupsResponse| {
+    Decision::amend(|access, response: &mut ListGroupsResponse| {
         response.groups.retain(|group| access.allows(Describe, Group, &group.group_id));
     })
 }
@@ -24,10 +24,10 @@ pub(crate) fn list(access: &Access<'_>, _: &mut ListGroupsRequest) -> Verdict<Li
 pub(crate) fn describe(
     access: &Access<'_>,
     request: &mut DescribeGroupsRequest,
-) -> Verdict<DescribeGroupsResponse> {
+) -> Decision<DescribeGroupsResponse> {
     use describe_groups_response::DescribedGroup;
     let with_operations = request.include_authorized_operations;
-    let verdict = Verdict::each(
+    let decision = Decision::for_each_item(
         &mut request.groups,
         |response: &mut DescribeGroupsResponse| &mut response.groups,
         |id| {
@@ -35,8 +35,10 @@ pub(crate) fn describe(
             Some(DescribedGroup { group_id: id.clone(), error_code, ..Default::default() })
         },
     );
-    verdict.filtered(move |access, response| {
-        for group in response.groups.iter_mut().filter(|of| with_operations && of.error_code == 0) {
+    decision.filtered(move |access, response| {
+        for group in
+            response.groups.iter_mut().filter(|item| with_operations && item.error_code == 0)
+        {
             group.authorized_operations = access.operations(Group, &group.group_id);
         }
     })
@@ -45,27 +47,27 @@ pub(crate) fn describe(
 /// The rule for groups of a protocol that shows their topics.
 macro_rules! describe_with_topics {
     ($rule:ident, $request:ident -> $response:ident, $results:ident, $serves:ident, $topics:ident) => {
-        pub(crate) fn $rule(access: &Access<'_>, request: &mut $request) -> Verdict<$response> {
+        pub(crate) fn $rule(access: &Access<'_>, request: &mut $request) -> Decision<$response> {
             let with_operations = request.include_authorized_operations;
-            let refused = |id: &Str, error: ErrorCode| $results::DescribedGroup {
+            let denied_group = |id: &Str, error: ErrorCode| $results::DescribedGroup {
                 group_id: id.clone(),
                 error_code: error.0,
                 ..Default::default()
             };
-            let verdict = Verdict::each(
+            let decision = Decision::for_each_item(
                 &mut request.group_ids,
-                |of: &mut $response| &mut of.groups,
+                |item: &mut $response| &mut item.groups,
                 |id| {
                     let error = access.require(Describe, Group, id).err()?;
-                    Some(refused(id, if_served(access.broker.groups.$serves(), error)))
+                    Some(denied_group(id, unless_disabled(access.broker.groups.$serves(), error)))
                 },
             );
-            verdict.filtered(move |access, response| {
+            decision.filtered(move |access, response| {
                 for group in response.groups.iter_mut().filter(|group| group.error_code == 0) {
-                    let right =
+                    let authorized =
                         $topics(group).try_for_each(|name| access.require(Describe, Topic, name));
-                    if let Err(error) = right {
-                        *group = refused(&group.group_id, error);
+                    if let Err(error) = authorized {
+                        *group = denied_group(&group.group_id, error);
                         group.error_message = Some(HAS_HIDDEN_TOPICS.into());
                     } else if with_operations {
                         group.authorized_operations = access.operations(Group, &group.group_id);
@@ -88,16 +90,17 @@ describe_with_topics!(
 fn assigned_topics(
     group: &consumer_group_describe_response::DescribedGroup,
 ) -> impl Iterator<Item = &Str> {
-    let assignments = group.members.iter().flat_map(|of| [&of.assignment, &of.target_assignment]);
-    assignments.flat_map(|of| &of.topic_partitions).map(|topic| &topic.topic_name)
+    let assignments =
+        group.members.iter().flat_map(|item| [&item.assignment, &item.target_assignment]);
+    assignments.flat_map(|item| &item.topic_partitions).map(|topic| &topic.topic_name)
 }
 
 fn topics_of_topology(
     group: &streams_group_describe_response::DescribedGroup,
 ) -> impl Iterator<Item = &Str> {
-    group.topology.iter().flat_map(|of| of.subtopologies.iter().flatten()).flat_map(|of| {
-        let internal = of.repartition_source_topics.iter().chain(&of.state_changelog_topics);
-        let named = of.source_topics.iter().chain(&of.repartition_sink_topics);
+    group.topology.iter().flat_map(|item| item.subtopologies.iter().flatten()).flat_map(|item| {
+        let internal = item.repartition_source_topics.iter().chain(&item.state_changelog_topics);
+        let named = item.source_topics.iter().chain(&item.repartition_sink_topics);
         named.chain(internal.map(|topic| &topic.name))
     })
 }
@@ -105,8 +108,8 @@ fn topics_of_topology(
 pub(crate) fn delete(
     access: &Access<'_>,
     request: &mut DeleteGroupsRequest,
-) -> Verdict<DeleteGroupsResponse> {
-    Verdict::each(
+) -> Decision<DeleteGroupsResponse> {
+    Decision::for_each_item(
         &mut request.groups_names,
         |response: &mut DeleteGroupsResponse| &mut response.results,
         |id| {

@@ -10,55 +10,57 @@ use security::acl::CLUSTER;
 use security::acl::Operation::{Alter, Describe};
 use security::acl::ResourceType::{Cluster, Topic};
 
-use super::verdict::take_rejected;
-use super::{Access, Verdict, message, require_on_topic};
+use super::decision::take_denied_results;
+use super::{Access, Decision, message, require_on_topic};
 
 pub(crate) fn topics(
     access: &Access<'_>,
     request: &mut MetadataRequest,
-) -> Verdict<MetadataResponse> {
+) -> Decision<MetadataResponse> {
     // In version 0 an empty list means all topics.
-    let named = request.topics.as_mut().filter(|topics| !topics.is_empty() || access.version > 0);
-    let creates = request.allow_auto_topic_creation
+    let requested =
+        request.topics.as_mut().filter(|topics| !topics.is_empty() || access.version > 0);
+    let auto_creates = request.allow_auto_topic_creation
         && access.broker.configs.broker_bool(&access.image, "auto.create.topics.enable");
-    let refused =
-        named.map(|topics| take_rejected(topics, |topic| refusal(access, topic, creates)));
-    let is_nothing_left = request.topics.as_ref().is_some_and(Vec::is_empty);
-    let of_topics = request.include_topic_authorized_operations;
-    let of_cluster = request.include_cluster_authorized_operations;
-    Verdict::amend(move |access, response: &mut MetadataResponse| {
-        if refused.is_none() {
+    let denied_results = requested.map(|topics| {
+        take_denied_results(topics, |topic| error_response(access, topic, auto_creates))
+    });
+    let is_fully_denied = request.topics.as_ref().is_some_and(Vec::is_empty);
+    let with_topic_operations = request.include_topic_authorized_operations;
+    let with_cluster_operations = request.include_cluster_authorized_operations;
+    Decision::amend(move |access, response: &mut MetadataResponse| {
+        if denied_results.is_none() {
             response.topics.retain(|topic| {
                 topic.name.as_ref().is_some_and(|name| access.allows(Describe, Topic, name))
             });
-        } else if is_nothing_left {
+        } else if is_fully_denied {
             response.topics.clear();
         }
-        for topic in response.topics.iter_mut().filter(|_| of_topics) {
+        for topic in response.topics.iter_mut().filter(|_| with_topic_operations) {
             let operations = topic.name.as_ref().map(|name| access.operations(Topic, name));
             topic.topic_authorized_operations = operations.unwrap_or(i32::MIN);
         }
-        response.topics.extend(refused.into_iter().flatten());
-        if of_cluster {
+        response.topics.extend(denied_results.into_iter().flatten());
+        if with_cluster_operations {
             response.cluster_authorized_operations = cluster_operations(access);
         }
     })
 }
 
 /// Builds a denial that reveals neither the topic's other identifier nor whether it exists.
-fn refusal(
+fn error_response(
     access: &Access<'_>,
     topic: &MetadataRequestTopic,
-    creates: bool,
+    auto_creates: bool,
 ) -> Option<MetadataResponseTopic> {
     let id = Some(&topic.topic_id).filter(|id| !id.is_zero());
     let name = topic.name.clone().unwrap_or_default();
-    let mut right = require_on_topic(access, Describe, &name, id);
-    if creates && id.is_none() && access.image.topic(&name).is_none() {
-        right = right.and_then(|()| access.require_to_create(&name));
+    let mut authorized = require_on_topic(access, Describe, &name, id);
+    if auto_creates && id.is_none() && access.image.topic(&name).is_none() {
+        authorized = authorized.and_then(|()| access.require_to_create(&name));
     }
     Some(MetadataResponseTopic {
-        error_code: right.err()?.0,
+        error_code: authorized.err()?.0,
         // Not nullable before version 12.
         name: if id.is_some() && access.version >= 12 { None } else { Some(name) },
         topic_id: topic.topic_id,
@@ -73,7 +75,7 @@ fn cluster_operations(access: &Access<'_>) -> i32 {
 pub(crate) fn topic_partitions(
     access: &Access<'_>,
     request: &mut DescribeTopicPartitionsRequest,
-) -> Verdict<DescribeTopicPartitionsResponse> {
+) -> Decision<DescribeTopicPartitionsResponse> {
     if request.topics.is_empty() {
         // List topics explicitly, so that no page or cursor reveals an unauthorized one.
         let names = access.image.topics().iter().map(|topic| &topic.name);
@@ -83,9 +85,9 @@ pub(crate) fn topic_partitions(
     let first = request.cursor.as_ref().map(|cursor| cursor.topic_name.clone()).unwrap_or_default();
     request.topics.retain(|topic| topic.name >= first);
     if request.topics.is_empty() {
-        return Verdict::Refuse(DescribeTopicPartitionsResponse::default());
+        return Decision::Deny(DescribeTopicPartitionsResponse::default());
     }
-    let verdict = Verdict::each(
+    let decision = Decision::for_each_item(
         &mut request.topics,
         |response: &mut DescribeTopicPartitionsResponse| &mut response.topics,
         |topic| {
@@ -96,7 +98,7 @@ pub(crate) fn topic_partitions(
             })
         },
     );
-    verdict.filtered(|access, response| {
+    decision.filtered(|access, response| {
         for topic in &mut response.topics {
             let name = topic.name.as_deref().unwrap_or_default();
             topic.topic_authorized_operations = access.operations(Topic, name);
@@ -108,15 +110,16 @@ pub(crate) fn topic_partitions(
 pub(crate) fn cluster(
     access: &Access<'_>,
     request: &mut DescribeClusterRequest,
-) -> Verdict<DescribeClusterResponse> {
-    let right = if access.is_at_broker() { Ok(()) } else { access.require_on_cluster(Alter) };
+) -> Decision<DescribeClusterResponse> {
+    let authorized =
+        if access.is_broker_listener() { Ok(()) } else { access.require_on_cluster(Alter) };
     let with_operations = request.include_cluster_authorized_operations;
-    let verdict = Verdict::whole(right, |error_code| DescribeClusterResponse {
+    let decision = Decision::for_request(authorized, |error_code| DescribeClusterResponse {
         error_code,
         error_message: message(ErrorCode(error_code)),
         ..Default::default()
     });
-    verdict.filtered(move |access, response| {
+    decision.filtered(move |access, response| {
         if with_operations && response.error_code == 0 {
             response.cluster_authorized_operations = cluster_operations(access);
         }

@@ -6,6 +6,7 @@
 mod access;
 mod cluster;
 pub(crate) mod configs;
+mod decision;
 pub(crate) mod group_listings;
 pub(crate) mod groups;
 pub(crate) mod metadata;
@@ -18,7 +19,6 @@ pub(crate) mod replicas;
 pub(crate) mod tokens;
 pub(crate) mod topics;
 pub(crate) mod transactions;
-mod verdict;
 
 use std::collections::BTreeMap;
 
@@ -26,12 +26,12 @@ use protocol::{ErrorCode, Request, Str, Uuid};
 use security::acl::{CLUSTER, Operation, ResourceType};
 
 pub(crate) use access::Access;
-pub(crate) use verdict::{Rule, Verdict};
+pub(crate) use decision::{Decision, Rule};
 
 /// A request that requires one permission on the cluster.
 pub(crate) trait ClusterRequest: Request {
     /// Builds the response that denies the whole request.
-    fn refusal(&self, error: ErrorCode) -> Self::Response;
+    fn error_response(&self, error: ErrorCode) -> Self::Response;
 
     /// Describes the changes for the audit log. Must not include secrets.
     fn changes(&self) -> Vec<String> {
@@ -44,14 +44,14 @@ pub(crate) fn on_cluster<R: ClusterRequest>(
     access: &Access<'_>,
     operation: Operation,
     request: &R,
-) -> Verdict<R::Response> {
-    let right = access.require_on_cluster(operation);
-    if right.is_ok() && matches!(operation, Operation::Alter | Operation::AlterConfigs) {
+) -> Decision<R::Response> {
+    let authorized = access.require_on_cluster(operation);
+    if authorized.is_ok() && matches!(operation, Operation::Alter | Operation::AlterConfigs) {
         for change in request.changes() {
             access.log_change(change);
         }
     }
-    Verdict::whole(right, |code| request.refusal(ErrorCode(code)))
+    Decision::for_request(authorized, |code| request.error_response(ErrorCode(code)))
 }
 
 /// Requires a permission on a topic, identified by id if the version supports it.
@@ -73,12 +73,15 @@ fn require_on_topic(
 fn take_denied<T, K: Ord>(
     items: &mut Vec<T>,
     key: impl Fn(&T) -> K,
-    right: impl Fn(&T) -> Result<(), ErrorCode>,
+    authorized: impl Fn(&T) -> Result<(), ErrorCode>,
 ) -> BTreeMap<K, ErrorCode> {
     let mut denied = BTreeMap::new();
     items.retain(|item| {
-        let Err(error) = right(item) else { return true };
-        denied.entry(key(item)).and_modify(|of| *of = ErrorCode::INVALID_REQUEST).or_insert(error);
+        let Err(error) = authorized(item) else { return true };
+        denied
+            .entry(key(item))
+            .and_modify(|item| *item = ErrorCode::INVALID_REQUEST)
+            .or_insert(error);
         false
     });
     denied

@@ -10,18 +10,18 @@ use protocol::messages::{OffsetFetchRequest, OffsetFetchResponse};
 use security::acl::Operation::Describe;
 use security::acl::ResourceType::{Group, Topic};
 
-use super::verdict::take_rejected;
-use super::{Access, Verdict, require_on_topic};
+use super::decision::take_denied_results;
+use super::{Access, Decision, require_on_topic};
 use crate::api::offset_fetch::{BATCHED_FROM, TOP_LEVEL_ERROR_FROM, TOPIC_IDS_FROM};
 
 pub(crate) fn fetch(
     access: &Access<'_>,
     request: &mut OffsetFetchRequest,
-) -> Verdict<OffsetFetchResponse> {
+) -> Decision<OffsetFetchResponse> {
     if access.version < BATCHED_FROM {
         return one_group(access, request);
     }
-    let verdict = Verdict::each(
+    let decision = Decision::for_each_item(
         &mut request.groups,
         |response: &mut OffsetFetchResponse| &mut response.groups,
         |group| {
@@ -34,12 +34,14 @@ pub(crate) fn fetch(
         },
     );
     // The handler answers the groups in their order.
-    let refused: Vec<_> =
+    let denied_results: Vec<_> =
         request.groups.iter_mut().map(|group| take_topics(access, group)).collect();
-    verdict.filtered(|access, response| {
-        for (group, refused) in response.groups.iter_mut().zip(refused) {
-            match refused {
-                Some(refused) if group.error_code == 0 => group.topics.extend(refused),
+    decision.filtered(|access, response| {
+        for (group, denied_results) in response.groups.iter_mut().zip(denied_results) {
+            match denied_results {
+                Some(denied_results) if group.error_code == 0 => {
+                    group.topics.extend(denied_results);
+                }
                 Some(_) => {}
                 None => group.topics.retain(|topic| is_visible(access, topic)),
             }
@@ -52,7 +54,7 @@ fn take_topics(
     access: &Access<'_>,
     group: &mut OffsetFetchRequestGroup,
 ) -> Option<Vec<OffsetFetchResponseTopics>> {
-    Some(take_rejected(group.topics.as_mut()?, |topic| {
+    Some(take_denied_results(group.topics.as_mut()?, |topic| {
         let id = (access.version >= TOPIC_IDS_FROM).then_some(&topic.topic_id);
         let error = require_on_topic(access, Describe, &topic.name, id).err()?;
         let partition = |&partition_index| OffsetFetchResponsePartitions {
@@ -74,17 +76,17 @@ fn is_visible(access: &Access<'_>, topic: &OffsetFetchResponseTopics) -> bool {
     if access.version < TOPIC_IDS_FROM {
         return access.allows(Describe, Topic, &topic.name);
     }
-    let known = access.image.topic_by_id(&topic.topic_id);
-    known.is_some_and(|topic| access.allows(Describe, Topic, &topic.name))
+    let found = access.image.topic_by_id(&topic.topic_id);
+    found.is_some_and(|topic| access.allows(Describe, Topic, &topic.name))
 }
 
 fn one_group(
     access: &Access<'_>,
     request: &mut OffsetFetchRequest,
-) -> Verdict<OffsetFetchResponse> {
+) -> Decision<OffsetFetchResponse> {
     let group = access.require(Describe, Group, &request.group_id);
-    let refused = request.topics.as_mut().map(|topics| {
-        take_rejected(topics, |topic| {
+    let denied_results = request.topics.as_mut().map(|topics| {
+        take_denied_results(topics, |topic| {
             let error = group.and_then(|()| access.require(Describe, Topic, &topic.name)).err()?;
             let partitions = topic.partition_indexes.iter().map(|index| no_offset(*index, error));
             Some(OffsetFetchResponseTopic {
@@ -95,16 +97,16 @@ fn one_group(
     });
     let has_error_by_partition = access.version < TOP_LEVEL_ERROR_FROM;
     if let Err(error) = group {
-        let topics = refused.filter(|_| has_error_by_partition).unwrap_or_default();
-        return Verdict::Refuse(OffsetFetchResponse {
+        let topics = denied_results.filter(|_| has_error_by_partition).unwrap_or_default();
+        return Decision::Deny(OffsetFetchResponse {
             topics,
             error_code: error.0,
             ..Default::default()
         });
     }
-    Verdict::amend(move |access, response: &mut OffsetFetchResponse| match refused {
-        Some(refused) if response.error_code == 0 || has_error_by_partition => {
-            response.topics.extend(refused);
+    Decision::amend(move |access, response: &mut OffsetFetchResponse| match denied_results {
+        Some(denied_results) if response.error_code == 0 || has_error_by_partition => {
+            response.topics.extend(denied_results);
         }
         Some(_) => {}
         None => response.topics.retain(|topic| access.allows(Describe, Topic, &topic.name)),

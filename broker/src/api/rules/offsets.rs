@@ -15,15 +15,15 @@ use protocol::{ErrorCode, Str};
 use security::acl::Operation::{ClusterAction, Delete, Describe, Read, Write};
 use security::acl::ResourceType::{Group, Topic, TransactionalId};
 
-use super::verdict::take_rejected;
-use super::{Access, Verdict, message, require_on_topic};
+use super::decision::take_denied_results;
+use super::{Access, Decision, message, require_on_topic};
 
 pub(crate) fn find_coordinator(
     access: &Access<'_>,
     request: &mut FindCoordinatorRequest,
-) -> Verdict<FindCoordinatorResponse> {
+) -> Decision<FindCoordinatorResponse> {
     let key_type = request.key_type;
-    let right = |key: &Str| match key_type {
+    let authorized = |key: &Str| match key_type {
         0 => access.require(Describe, Group, key),
         1 => access.require(Describe, TransactionalId, key),
         // Share groups. The handler rejects these and unknown key types.
@@ -32,19 +32,21 @@ pub(crate) fn find_coordinator(
     };
     // Before version 4 there is one key.
     if access.version < 4 {
-        return Verdict::whole(right(&request.key), |error_code| FindCoordinatorResponse {
-            error_code,
-            error_message: message(ErrorCode(error_code)),
-            node_id: -1,
-            port: -1,
-            ..Default::default()
+        return Decision::for_request(authorized(&request.key), |error_code| {
+            FindCoordinatorResponse {
+                error_code,
+                error_message: message(ErrorCode(error_code)),
+                node_id: -1,
+                port: -1,
+                ..Default::default()
+            }
         });
     }
-    Verdict::each(
+    Decision::for_each_item(
         &mut request.coordinator_keys,
         |response: &mut FindCoordinatorResponse| &mut response.coordinators,
         |key| {
-            let error_code = right(key).err()?.0;
+            let error_code = authorized(key).err()?.0;
             Some(Coordinator {
                 key: key.clone(),
                 node_id: -1,
@@ -59,12 +61,12 @@ pub(crate) fn find_coordinator(
 pub(crate) fn commit(
     access: &Access<'_>,
     request: &mut OffsetCommitRequest,
-) -> Verdict<OffsetCommitResponse> {
+) -> Decision<OffsetCommitResponse> {
     let group = access.require(Read, Group, &request.group_id);
     if group.is_err() && request.topics.is_empty() {
-        return Verdict::Refuse(OffsetCommitResponse::default());
+        return Decision::Deny(OffsetCommitResponse::default());
     }
-    Verdict::each(
+    Decision::for_each_item(
         &mut request.topics,
         |response: &mut OffsetCommitResponse| &mut response.topics,
         |topic| {
@@ -85,13 +87,13 @@ pub(crate) fn commit(
 pub(crate) fn commit_in_transaction(
     access: &Access<'_>,
     request: &mut TxnOffsetCommitRequest,
-) -> Verdict<TxnOffsetCommitResponse> {
+) -> Decision<TxnOffsetCommitResponse> {
     let transaction = access.require(Write, TransactionalId, &request.transactional_id);
     let group = transaction.and_then(|()| access.require(Read, Group, &request.group_id));
     if group.is_err() && request.topics.is_empty() {
-        return Verdict::Refuse(TxnOffsetCommitResponse::default());
+        return Decision::Deny(TxnOffsetCommitResponse::default());
     }
-    Verdict::each(
+    Decision::for_each_item(
         &mut request.topics,
         |response: &mut TxnOffsetCommitResponse| &mut response.topics,
         |topic| {
@@ -112,11 +114,11 @@ pub(crate) fn commit_in_transaction(
 pub(crate) fn delete(
     access: &Access<'_>,
     request: &mut OffsetDeleteRequest,
-) -> Verdict<OffsetDeleteResponse> {
+) -> Decision<OffsetDeleteResponse> {
     if let Err(error) = access.require_for_change(Delete, Group, &request.group_id) {
-        return Verdict::Refuse(OffsetDeleteResponse { error_code: error.0, ..Default::default() });
+        return Decision::Deny(OffsetDeleteResponse { error_code: error.0, ..Default::default() });
     }
-    let refused = take_rejected(&mut request.topics, |topic| {
+    let denied_results = take_denied_results(&mut request.topics, |topic| {
         let error = access.require(Read, Topic, &topic.name).err()?;
         let partitions = topic.partitions.iter().map(|partition| OffsetDeleteResponsePartition {
             partition_index: partition.partition_index,
@@ -128,9 +130,9 @@ pub(crate) fn delete(
         })
     });
     // A group error takes precedence and lists no topics.
-    Verdict::amend(|_, response: &mut OffsetDeleteResponse| {
+    Decision::amend(|_, response: &mut OffsetDeleteResponse| {
         if response.error_code == 0 {
-            response.topics.extend(refused);
+            response.topics.extend(denied_results);
         }
     })
 }

@@ -16,13 +16,13 @@ use quorum::controller::check_topic_name;
 use security::acl::Operation::{ClusterAction, Delete, Describe, Read};
 use security::acl::ResourceType::Topic;
 
-use super::{Access, Verdict, message};
+use super::{Access, Decision, message};
 
 pub(crate) fn list_offsets(
     access: &Access<'_>,
     request: &mut ListOffsetsRequest,
-) -> Verdict<ListOffsetsResponse> {
-    Verdict::each(
+) -> Decision<ListOffsetsResponse> {
+    Decision::for_each_item(
         &mut request.topics,
         |response: &mut ListOffsetsResponse| &mut response.topics,
         |topic| {
@@ -44,17 +44,17 @@ pub(crate) fn list_offsets(
 pub(crate) fn offset_for_leader_epoch(
     access: &Access<'_>,
     request: &mut OffsetForLeaderEpochRequest,
-) -> Verdict<OffsetForLeaderEpochResponse> {
+) -> Decision<OffsetForLeaderEpochResponse> {
     if access.allows_on_cluster(ClusterAction) {
-        return Verdict::Serve;
+        return Decision::Allow;
     }
-    Verdict::each(
+    Decision::for_each_item(
         &mut request.topics,
         |response: &mut OffsetForLeaderEpochResponse| &mut response.topics,
         |topic| {
             let error = access.require(Describe, Topic, &topic.topic).err()?;
-            let partitions = topic.partitions.iter().map(|wanted| EpochEndOffset {
-                partition: wanted.partition,
+            let partitions = topic.partitions.iter().map(|requested| EpochEndOffset {
+                partition: requested.partition,
                 error_code: error.0,
                 ..Default::default()
             });
@@ -69,8 +69,8 @@ pub(crate) fn offset_for_leader_epoch(
 pub(crate) fn delete_records(
     access: &Access<'_>,
     request: &mut DeleteRecordsRequest,
-) -> Verdict<DeleteRecordsResponse> {
-    Verdict::each(
+) -> Decision<DeleteRecordsResponse> {
+    Decision::for_each_item(
         &mut request.topics,
         |response: &mut DeleteRecordsResponse| &mut response.topics,
         |topic| {
@@ -92,8 +92,8 @@ pub(crate) fn delete_records(
 pub(crate) fn describe_producers(
     access: &Access<'_>,
     request: &mut DescribeProducersRequest,
-) -> Verdict<DescribeProducersResponse> {
-    Verdict::each(
+) -> Decision<DescribeProducersResponse> {
+    Decision::for_each_item(
         &mut request.topics,
         |response: &mut DescribeProducersResponse| &mut response.topics,
         |topic| {

@@ -10,7 +10,7 @@ use protocol::messages::{
 use super::{ClusterRequest, message};
 
 impl ClusterRequest for DescribeClientQuotasRequest {
-    fn refusal(&self, error: ErrorCode) -> DescribeClientQuotasResponse {
+    fn error_response(&self, error: ErrorCode) -> DescribeClientQuotasResponse {
         DescribeClientQuotasResponse {
             error_code: error.0,
             error_message: message(error),
@@ -21,7 +21,7 @@ impl ClusterRequest for DescribeClientQuotasRequest {
 }
 
 impl ClusterRequest for AlterClientQuotasRequest {
-    fn refusal(&self, error: ErrorCode) -> AlterClientQuotasResponse {
+    fn error_response(&self, error: ErrorCode) -> AlterClientQuotasResponse {
         let entries = self.entries.iter().map(|entry| {
             let entity = entry.entity.iter().map(|part| EntityData {
                 entity_type: part.entity_type.clone(),

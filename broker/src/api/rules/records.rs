@@ -9,7 +9,7 @@ use protocol::{ErrorCode, Records};
 use security::acl::Operation::{Alter, ClusterAction, Read, Write};
 use security::acl::ResourceType::TransactionalId;
 
-use super::verdict::take_rejected;
+use super::decision::take_denied_results;
 use super::{Access, require_on_topic};
 
 /// First version of both that names topics by id.
@@ -25,7 +25,7 @@ pub(crate) fn produce(
         Some(id) => access.require(Write, TransactionalId, id),
         None => Err(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED),
     };
-    take_rejected(&mut request.topic_data, |topic| {
+    take_denied_results(&mut request.topic_data, |topic| {
         let id = (access.version >= TOPIC_IDS_FROM).then_some(&topic.topic_id);
         let error =
             permitted.and_then(|()| require_on_topic(access, Write, &topic.name, id)).err()?;
@@ -58,15 +58,15 @@ pub(crate) fn fetch(
         // Turn the rest into an empty consumer fetch, which cannot touch a follower's session.
         (request.replica_id, request.replica_state.replica_id, request.session_id) = (-1, -1, 0);
     }
-    take_rejected(&mut request.topics, |topic| {
+    take_denied_results(&mut request.topics, |topic| {
         let error = if is_follower {
             ErrorCode::TOPIC_AUTHORIZATION_FAILED
         } else {
             let id = (access.version >= TOPIC_IDS_FROM).then_some(&topic.topic_id);
             require_on_topic(access, Read, &topic.topic, id).err()?
         };
-        let partitions = topic.partitions.iter().map(|wanted| PartitionData {
-            partition_index: wanted.partition,
+        let partitions = topic.partitions.iter().map(|requested| PartitionData {
+            partition_index: requested.partition,
             error_code: error.0,
             high_watermark: -1,
             records: Records::Bytes(bytes::Bytes::new()),

@@ -16,13 +16,13 @@ use security::acl::CLUSTER;
 use security::acl::Operation::Alter;
 use security::acl::ResourceType::Cluster;
 
-use super::{Access, ClusterRequest, Verdict, message};
+use super::{Access, ClusterRequest, Decision, message};
 
 pub(crate) fn elect_leaders(
     access: &Access<'_>,
     request: &mut ElectLeadersRequest,
-) -> Verdict<ElectLeadersResponse> {
-    Verdict::whole(access.require_for_change(Alter, Cluster, CLUSTER), |error_code| {
+) -> Decision<ElectLeadersResponse> {
+    Decision::for_request(access.require_for_change(Alter, Cluster, CLUSTER), |error_code| {
         let partition = |&partition_id| PartitionResult {
             partition_id,
             error_code,
@@ -42,7 +42,7 @@ pub(crate) fn elect_leaders(
 }
 
 impl ClusterRequest for AlterPartitionReassignmentsRequest {
-    fn refusal(&self, error: ErrorCode) -> AlterPartitionReassignmentsResponse {
+    fn error_response(&self, error: ErrorCode) -> AlterPartitionReassignmentsResponse {
         let topics = self.topics.iter().map(|topic| {
             let partitions =
                 topic.partitions.iter().map(|partition| ReassignablePartitionResponse {
@@ -66,7 +66,7 @@ impl ClusterRequest for AlterPartitionReassignmentsRequest {
 }
 
 impl ClusterRequest for ListPartitionReassignmentsRequest {
-    fn refusal(&self, error: ErrorCode) -> ListPartitionReassignmentsResponse {
+    fn error_response(&self, error: ErrorCode) -> ListPartitionReassignmentsResponse {
         let partition = |&partition_index| OngoingPartitionReassignment {
             partition_index,
             ..Default::default()
@@ -85,7 +85,7 @@ impl ClusterRequest for ListPartitionReassignmentsRequest {
 }
 
 impl ClusterRequest for AlterReplicaLogDirsRequest {
-    fn refusal(&self, error: ErrorCode) -> AlterReplicaLogDirsResponse {
+    fn error_response(&self, error: ErrorCode) -> AlterReplicaLogDirsResponse {
         let partition = |&partition_index| AlterReplicaLogDirPartitionResult {
             partition_index,
             error_code: error.0,

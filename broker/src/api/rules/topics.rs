@@ -8,31 +8,35 @@ use protocol::{ErrorCode, Str, Uuid};
 use security::acl::Operation::{Alter, Delete, Describe, DescribeConfigs};
 use security::acl::ResourceType::Topic;
 
-use super::verdict::take_rejected;
-use super::{Access, Verdict, message, take_denied};
+use super::decision::take_denied_results;
+use super::{Access, Decision, message, take_denied};
 
 pub(crate) fn create(
     access: &Access<'_>,
     request: &mut CreateTopicsRequest,
-) -> Verdict<CreateTopicsResponse> {
+) -> Decision<CreateTopicsResponse> {
     let topics = &mut request.topics;
-    let denied = take_denied(topics, |of| of.name.clone(), |of| access.require_to_create(&of.name));
+    let denied = take_denied(
+        topics,
+        |topic| topic.name.clone(),
+        |topic| access.require_to_create(&topic.name),
+    );
     if !request.validate_only {
         access.log_topics(topics.iter().map(|topic| &topic.name));
     }
-    let refused = denied.into_iter().map(|(name, error)| CreatableTopicResult {
+    let denied_results = denied.into_iter().map(|(name, error)| CreatableTopicResult {
         name,
         error_code: error.0,
         error_message: message(error),
         ..Default::default()
     });
-    let verdict = Verdict::with_rejected(
-        refused.collect(),
+    let decision = Decision::with_denied(
+        denied_results.collect(),
         topics.is_empty(),
         |response: &mut CreateTopicsResponse| &mut response.topics,
     );
     // Earlier versions have no configs in their results.
-    if access.version < 5 { verdict } else { verdict.filtered(hide_configs) }
+    if access.version < 5 { decision } else { decision.filtered(hide_configs) }
 }
 
 /// Permission to create a topic does not imply permission to read its configs (KIP-525).
@@ -53,20 +57,23 @@ fn hide_configs(access: &Access<'_>, response: &mut CreateTopicsResponse) {
 pub(crate) fn create_partitions(
     access: &Access<'_>,
     request: &mut CreatePartitionsRequest,
-) -> Verdict<CreatePartitionsResponse> {
+) -> Decision<CreatePartitionsResponse> {
     let topics = &mut request.topics;
-    let denied =
-        take_denied(topics, |of| of.name.clone(), |of| access.require(Alter, Topic, &of.name));
+    let denied = take_denied(
+        topics,
+        |topic| topic.name.clone(),
+        |topic| access.require(Alter, Topic, &topic.name),
+    );
     if !request.validate_only {
         access.log_topics(topics.iter().map(|topic| &topic.name));
     }
-    let refused = denied.into_iter().map(|(name, error)| CreatePartitionsTopicResult {
+    let denied_results = denied.into_iter().map(|(name, error)| CreatePartitionsTopicResult {
         name,
         error_code: error.0,
         error_message: None,
     });
-    Verdict::with_rejected(
-        refused.collect(),
+    Decision::with_denied(
+        denied_results.collect(),
         topics.is_empty(),
         |response: &mut CreatePartitionsResponse| &mut response.results,
     )
@@ -75,14 +82,15 @@ pub(crate) fn create_partitions(
 pub(crate) fn delete(
     access: &Access<'_>,
     request: &mut DeleteTopicsRequest,
-) -> Verdict<DeleteTopicsResponse> {
-    let mut refused = take_rejected(&mut request.topic_names, |name| by_name(access, name));
-    refused.extend(take_rejected(&mut request.topics, |topic| match &topic.name {
+) -> Decision<DeleteTopicsResponse> {
+    let mut denied_results =
+        take_denied_results(&mut request.topic_names, |name| by_name(access, name));
+    denied_results.extend(take_denied_results(&mut request.topics, |topic| match &topic.name {
         Some(name) => by_name(access, name),
         None => by_id(access, topic.topic_id),
     }));
-    let is_nothing_left = request.topic_names.is_empty() && request.topics.is_empty();
-    Verdict::with_rejected(refused, is_nothing_left, |response: &mut DeleteTopicsResponse| {
+    let is_fully_denied = request.topic_names.is_empty() && request.topics.is_empty();
+    Decision::with_denied(denied_results, is_fully_denied, |response: &mut DeleteTopicsResponse| {
         &mut response.responses
     })
 }

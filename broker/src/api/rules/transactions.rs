@@ -14,14 +14,14 @@ use security::acl::Operation::{
 };
 use security::acl::ResourceType::{Group, Topic, TransactionalId};
 
-use super::{Access, Verdict};
+use super::{Access, Decision};
 use crate::partition::is_internal;
 
 pub(crate) fn init_producer_id(
     access: &Access<'_>,
     request: &mut InitProducerIdRequest,
-) -> Verdict<InitProducerIdResponse> {
-    let right = match &request.transactional_id {
+) -> Decision<InitProducerIdResponse> {
+    let authorized = match &request.transactional_id {
         Some(id) if request.enable2_pc => access
             .require(Write, TransactionalId, id)
             .and_then(|()| access.require(TwoPhaseCommit, TransactionalId, id)),
@@ -29,7 +29,7 @@ pub(crate) fn init_producer_id(
         None if access.allows_on_any(Write, Topic) => Ok(()),
         None => access.require_on_cluster(IdempotentWrite),
     };
-    Verdict::whole(right, |error_code| InitProducerIdResponse {
+    Decision::for_request(authorized, |error_code| InitProducerIdResponse {
         error_code,
         producer_epoch: -1,
         ..Default::default()
@@ -40,11 +40,11 @@ pub(crate) fn init_producer_id(
 pub(crate) fn add_partitions(
     access: &Access<'_>,
     request: &mut AddPartitionsToTxnRequest,
-) -> Verdict<AddPartitionsToTxnResponse> {
+) -> Decision<AddPartitionsToTxnResponse> {
     // Since version 4 it comes from brokers.
     if access.version >= 4 {
-        let right = access.require_on_cluster(ClusterAction);
-        return Verdict::whole(right, |error_code| AddPartitionsToTxnResponse {
+        let authorized = access.require_on_cluster(ClusterAction);
+        return Decision::for_request(authorized, |error_code| AddPartitionsToTxnResponse {
             error_code,
             ..Default::default()
         });
@@ -52,14 +52,14 @@ pub(crate) fn add_partitions(
     let transaction =
         access.require(Write, TransactionalId, &request.v3_and_below_transactional_id);
     let topics = &request.v3_and_below_topics;
-    let right = |name: &str| transaction.and_then(|()| access.require(Write, Topic, name));
-    let rights: Vec<_> = topics.iter().map(|topic| right(&topic.name)).collect();
-    if transaction.is_ok() && rights.iter().all(Result::is_ok) {
-        return Verdict::Serve;
+    let authorized = |name: &str| transaction.and_then(|()| access.require(Write, Topic, name));
+    let authorizations: Vec<_> = topics.iter().map(|topic| authorized(&topic.name)).collect();
+    if transaction.is_ok() && authorizations.iter().all(Result::is_ok) {
+        return Decision::Allow;
     }
-    let results = topics.iter().zip(rights).map(|(topic, right)| {
+    let results = topics.iter().zip(authorizations).map(|(topic, authorized)| {
         let partition = |&partition_index| {
-            let error = match (right, access.image.partition(&topic.name, partition_index)) {
+            let error = match (authorized, access.image.partition(&topic.name, partition_index)) {
                 (Err(error), _) => error,
                 _ if is_internal(&topic.name) => ErrorCode::TOPIC_AUTHORIZATION_FAILED,
                 (_, None) => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
@@ -70,7 +70,7 @@ pub(crate) fn add_partitions(
         let results_by_partition = topic.partitions.iter().map(partition).collect();
         AddPartitionsToTxnTopicResult { name: topic.name.clone(), results_by_partition }
     });
-    Verdict::Refuse(AddPartitionsToTxnResponse {
+    Decision::Deny(AddPartitionsToTxnResponse {
         results_by_topic_v3_and_below: results.collect(),
         ..Default::default()
     })
@@ -79,26 +79,32 @@ pub(crate) fn add_partitions(
 pub(crate) fn add_offsets(
     access: &Access<'_>,
     request: &mut AddOffsetsToTxnRequest,
-) -> Verdict<AddOffsetsToTxnResponse> {
+) -> Decision<AddOffsetsToTxnResponse> {
     let transaction = access.require(Write, TransactionalId, &request.transactional_id);
-    let right = transaction.and_then(|()| access.require(Read, Group, &request.group_id));
-    Verdict::whole(right, |error_code| AddOffsetsToTxnResponse { error_code, ..Default::default() })
+    let authorized = transaction.and_then(|()| access.require(Read, Group, &request.group_id));
+    Decision::for_request(authorized, |error_code| AddOffsetsToTxnResponse {
+        error_code,
+        ..Default::default()
+    })
 }
 
-pub(crate) fn end(access: &Access<'_>, request: &mut EndTxnRequest) -> Verdict<EndTxnResponse> {
-    let right = access.require(Write, TransactionalId, &request.transactional_id);
-    Verdict::whole(right, |error_code| EndTxnResponse { error_code, ..Default::default() })
+pub(crate) fn end(access: &Access<'_>, request: &mut EndTxnRequest) -> Decision<EndTxnResponse> {
+    let authorized = access.require(Write, TransactionalId, &request.transactional_id);
+    Decision::for_request(authorized, |error_code| EndTxnResponse {
+        error_code,
+        ..Default::default()
+    })
 }
 
 /// Markers come from coordinators and from administrators who abort a hanging transaction.
 pub(crate) fn write_markers(
     access: &Access<'_>,
     request: &mut WriteTxnMarkersRequest,
-) -> Verdict<WriteTxnMarkersResponse> {
+) -> Decision<WriteTxnMarkersResponse> {
     if access.allows_on_cluster(Alter) {
-        return Verdict::Serve;
+        return Decision::Allow;
     }
-    Verdict::whole(access.require_on_cluster(ClusterAction), |error_code| {
+    Decision::for_request(access.require_on_cluster(ClusterAction), |error_code| {
         let partition =
             |&partition_index| WritableTxnMarkerPartitionResult { partition_index, error_code };
         let markers = request.markers.iter().map(|marker| {
@@ -115,8 +121,8 @@ pub(crate) fn write_markers(
 pub(crate) fn describe(
     access: &Access<'_>,
     request: &mut DescribeTransactionsRequest,
-) -> Verdict<DescribeTransactionsResponse> {
-    let verdict = Verdict::each(
+) -> Decision<DescribeTransactionsResponse> {
+    let decision = Decision::for_each_item(
         &mut request.transactional_ids,
         |response: &mut DescribeTransactionsResponse| &mut response.transaction_states,
         |id| {
@@ -128,7 +134,7 @@ pub(crate) fn describe(
             })
         },
     );
-    verdict.filtered(|access, response| {
+    decision.filtered(|access, response| {
         for state in &mut response.transaction_states {
             state.topics.retain(|topic| access.allows(Describe, Topic, &topic.topic));
         }
@@ -138,8 +144,8 @@ pub(crate) fn describe(
 pub(crate) fn list(
     _: &Access<'_>,
     _: &mut ListTransactionsRequest,
-) -> Verdict<ListTransactionsResponse> {
-    Verdict::amend(|access, response: &mut ListTransactionsResponse| {
+) -> Decision<ListTransactionsResponse> {
+    Decision::amend(|access, response: &mut ListTransactionsResponse| {
         let states = &mut response.transaction_states;
         states.retain(|state| access.allows(Describe, TransactionalId, &state.transactional_id));
     })

@@ -17,20 +17,20 @@ use crate::transactions::TransactionCoordinator;
 
 const VERSION: i16 = 1;
 /// Shorter than a broker's timeout for controller requests.
-const ASK_TIMEOUT: Duration = Duration::from_secs(3);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 /// Maximum transactional ids listed in the error. The rest are only counted.
-const MAX_NAMED: usize = 5;
+const MAX_LISTED: usize = 5;
 
 /// Returns an error if a transaction is open or a coordinator does not respond. Transactions that
 /// start later are aborted once their coordinator sees the feature disabled.
-pub(super) async fn refusal(
+pub(super) async fn check(
     cluster: &Cluster,
     transactions: &TransactionCoordinator,
     command: &UpdateFeatures,
 ) -> Option<String> {
     let image = cluster.image();
-    let turns_off = command.turns_transactions_off(&image);
-    let topic = image.topic(TRANSACTIONS_TOPIC).filter(|_| turns_off)?;
+    let disables = command.turns_transactions_off(&image);
+    let topic = image.topic(TRANSACTIONS_TOPIC).filter(|_| disables)?;
     let is_up = |id: i32| image.broker(id).is_some_and(|leader| !leader.fenced);
     if let Some((index, _)) = topic.iter().find(|(_, partition)| !is_up(partition.leader)) {
         return Some(format!(
@@ -38,16 +38,17 @@ pub(super) async fn refusal(
         ));
     }
     let leaders: BTreeSet<i32> = topic.iter().map(|(_, partition)| partition.leader).collect();
-    let answers =
-        join_all(leaders.into_iter().map(|leader| open_at(cluster, transactions, leader))).await;
-    match answers.into_iter().collect::<Result<Vec<_>, String>>() {
-        Ok(open) => described(open.concat()),
-        Err(why) => Some(why),
+    let results =
+        join_all(leaders.into_iter().map(|leader| list_open_on(cluster, transactions, leader)))
+            .await;
+    match results.into_iter().collect::<Result<Vec<_>, String>>() {
+        Ok(open) => describe_open(open.concat()),
+        Err(reason) => Some(reason),
     }
 }
 
 /// Lists the open transactions that `node` coordinates.
-async fn open_at(
+async fn list_open_on(
     cluster: &Cluster,
     transactions: &TransactionCoordinator,
     node: i32,
@@ -57,29 +58,31 @@ async fn open_at(
         state_filters: states.map(|state| state.name().into()).collect(),
         ..Default::default()
     };
-    let unknown = |why: String| format!("cannot list open transactions on broker {node}: {why}");
+    let unknown =
+        |reason: String| format!("cannot list open transactions on broker {node}: {reason}");
     let listed = if node == cluster.node_id {
         transactions.list(&request, |_| true)
     } else {
-        let answer = cluster.peers.call(node, Channel::Control, VERSION, &request, ASK_TIMEOUT);
-        let answer = answer.await.map_err(|error| unknown(error.to_string()))?;
-        ErrorCode(answer.error_code).ok().map(|()| answer.transaction_states)
+        let response =
+            cluster.peers.call(node, Channel::Control, VERSION, &request, REQUEST_TIMEOUT);
+        let response = response.await.map_err(|error| unknown(error.to_string()))?;
+        ErrorCode(response.error_code).ok().map(|()| response.transaction_states)
     };
     let listed = listed.map_err(|code| unknown(code.message().to_owned()))?;
-    Ok(listed.into_iter().map(|of| of.transactional_id).collect())
+    Ok(listed.into_iter().map(|transaction| transaction.transactional_id).collect())
 }
 
-fn described(mut open: Vec<Str>) -> Option<String> {
+fn describe_open(mut open: Vec<Str>) -> Option<String> {
     open.sort();
-    let named = open.iter().take(MAX_NAMED).map(Str::as_str).collect::<Vec<_>>().join(", ");
-    let more = match open.len().saturating_sub(MAX_NAMED) {
+    let listed = open.iter().take(MAX_LISTED).map(Str::as_str).collect::<Vec<_>>().join(", ");
+    let more = match open.len().saturating_sub(MAX_LISTED) {
         0 => String::new(),
         more => format!(" and {more} more"),
     };
     (!open.is_empty()).then(|| {
         format!(
             "transactions are open, which an earlier version would treat as committed: \
-             {named}{more}; stop their producers, and wait until kafka-transactions.sh list \
+             {listed}{more}; stop their producers, and wait until kafka-transactions.sh list \
              shows none as Ongoing, PrepareCommit or PrepareAbort"
         )
     })
@@ -94,8 +97,8 @@ mod tests {
         let ids = |count: i32| -> Vec<Str> {
             (0..count).rev().map(|n| Str::from(n.to_string())).collect()
         };
-        assert_eq!(described(ids(0)), None);
-        assert!(described(ids(5)).unwrap().contains(": 0, 1, 2, 3, 4; "));
-        assert!(described(ids(7)).unwrap().contains(": 0, 1, 2, 3, 4 and 2 more; "));
+        assert_eq!(describe_open(ids(0)), None);
+        assert!(describe_open(ids(5)).unwrap().contains(": 0, 1, 2, 3, 4; "));
+        assert!(describe_open(ids(7)).unwrap().contains(": 0, 1, 2, 3, 4 and 2 more; "));
     }
 }

@@ -15,7 +15,7 @@ use crate::peers::{Channel, PeerError};
 /// First ApiVersions version that lists features that can be disabled.
 const FEATURES_VERSION: i16 = 4;
 /// Shorter than a broker's timeout for controller requests, so the error can name the slow node.
-const ASK_TIMEOUT: Duration = Duration::from_secs(3);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Returns an error if a node does not support a level or is unreachable.
 ///
@@ -30,17 +30,18 @@ pub(super) async fn missing(cluster: &Cluster, updates: &[FeatureUpdate]) -> Opt
     }
     let voters = cluster.quorum.status().await.map(|status| status.voters).unwrap_or_default();
     let voters = voters.iter().map(|voter| voter.id);
-    let there = image.brokers().filter(|of| !of.fenced).map(|of| of.id);
-    let others: BTreeSet<i32> = there.chain(voters).filter(|id| *id != cluster.node_id).collect();
-    let answers = join_all(others.into_iter().map(|node| lacking(cluster, node, &raised))).await;
-    answers.into_iter().flatten().next()
+    let active = image.brokers().filter(|entry| !entry.fenced).map(|entry| entry.id);
+    let nodes: BTreeSet<i32> = active.chain(voters).filter(|id| *id != cluster.node_id).collect();
+    let results =
+        join_all(nodes.into_iter().map(|node| unsupported_on(cluster, node, &raised))).await;
+    results.into_iter().flatten().next()
 }
 
-async fn lacking(cluster: &Cluster, node: i32, raised: &[&FeatureUpdate]) -> Option<String> {
-    let registered = cluster.image().broker(node).map(|of| Arc::clone(&of.features));
-    let known = match registered.filter(|features| !features.is_empty()) {
+async fn unsupported_on(cluster: &Cluster, node: i32, raised: &[&FeatureUpdate]) -> Option<String> {
+    let registered = cluster.image().broker(node).map(|entry| Arc::clone(&entry.features));
+    let supported = match registered.filter(|features| !features.is_empty()) {
         Some(features) => features,
-        None => match ask(cluster, node).await {
+        None => match fetch_supported_features(cluster, node).await {
             Ok(features) => Arc::new(features),
             Err(error) => {
                 return Some(format!(
@@ -50,21 +51,25 @@ async fn lacking(cluster: &Cluster, node: i32, raised: &[&FeatureUpdate]) -> Opt
             }
         },
     };
-    let is_missing =
-        |update: &&&FeatureUpdate| known.get(&update.name).is_none_or(|max| *max < update.level);
+    let is_missing = |update: &&&FeatureUpdate| {
+        supported.get(&update.name).is_none_or(|max| *max < update.level)
+    };
     let missing = raised.iter().find(is_missing)?;
     Some(format!("node {node} does not support {} {}", missing.name, missing.level))
 }
 
 /// The highest level of each feature that a node supports.
-async fn ask(cluster: &Cluster, node: i32) -> Result<BTreeMap<String, i16>, PeerError> {
+async fn fetch_supported_features(
+    cluster: &Cluster,
+    node: i32,
+) -> Result<BTreeMap<String, i16>, PeerError> {
     let request = ApiVersionsRequest {
         client_software_name: Str::from("vltava"),
         client_software_version: Str::from(env!("CARGO_PKG_VERSION")),
     };
     let is_broker = cluster.image().broker(node).is_some();
     let peers = if is_broker { &cluster.peers } else { &cluster.controllers };
-    let asked = peers.call(node, Channel::Control, FEATURES_VERSION, &request, ASK_TIMEOUT);
-    let features = asked.await?.supported_features.into_iter();
-    Ok(features.map(|of| (of.name.to_string(), of.max_version)).collect())
+    let response = peers.call(node, Channel::Control, FEATURES_VERSION, &request, REQUEST_TIMEOUT);
+    let features = response.await?.supported_features.into_iter();
+    Ok(features.map(|entry| (entry.name.to_string(), entry.max_version)).collect())
 }

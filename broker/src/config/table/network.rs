@@ -3,7 +3,7 @@
 use crate::config::def::ConfigDef;
 use crate::config::def::Kind::{Boolean, Class, Int, List, Long, Text};
 use crate::config::def::Update::{ClusterWide, PerBroker, ReadOnly};
-use crate::config::def::Valid::{Any, AtLeast, NumberOfHosts};
+use crate::config::def::Valid::{Any, AtLeast, HostCounts};
 
 #[rustfmt::skip]
 pub(super) const CONFIGS: &[ConfigDef] = &[
@@ -165,7 +165,7 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         name: "max.connections.per.ip.overrides",
         kind: Text,
         default: Some(""),
-        valid: NumberOfHosts,
+        valid: HostCounts,
         update: ClusterWide,
         doc: "A comma-separated list of per-ip or hostname overrides to the default maximum number of connections. An example value is \"hostName:100,127.0.0.1:200\"",
     },

@@ -4,7 +4,7 @@ use super::*;
 
 /// Reads once and returns the buffer size.
 fn read(frames: &mut Frames, mut stream: &mut (impl AsyncRead + Unpin)) -> usize {
-    let capacity = frames.wanted_capacity();
+    let capacity = frames.next_capacity();
     assert!(capacity > frames.buffered());
     _ = frames.poll_read(&mut Context::from_waker(Waker::noop()), &mut stream, capacity);
     capacity
@@ -21,8 +21,8 @@ fn splits_frames_regardless_of_chunking() {
     let all = lengths.iter().map(|len| framed(*len)).collect::<Vec<_>>().concat();
     let (mut frames, mut found, mut rest) = (Frames::new(1 << 20), Vec::new(), &all[..]);
     while !rest.is_empty() {
-        let most = 1 << random.usize(1..19);
-        let offered = random.usize(1..most).min(rest.len());
+        let max = 1 << random.usize(1..19);
+        let offered = random.usize(1..max).min(rest.len());
         let mut piece = &rest[..offered];
         read(&mut frames, &mut piece);
         rest = &rest[offered - piece.len()..];
@@ -46,10 +46,10 @@ fn rejects_out_of_range_lengths() {
 }
 
 #[test]
-fn a_length_alone_reserves_little() {
+fn length_prefix_alone_allocates_little() {
     let mut frames = Frames::new(usize::MAX);
     read(&mut frames, &mut &b"\x7f\xff\xff\xff"[..]);
-    assert!(frames.wanted_capacity() <= MIN_TRUSTED_BYTES);
+    assert!(frames.next_capacity() <= MIN_TRUSTED_BYTES);
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn second_large_frame_takes_two_reads_and_idle_frees_buffer() {
 }
 
 #[test]
-fn a_busy_connection_keeps_its_buffer() {
+fn busy_connection_retains_buffer() {
     let (mut frames, frame) = (Frames::new(usize::MAX), framed(500));
     let (mut silent, _other_end) = tokio::io::duplex(1);
     let mut first = None;

@@ -2,17 +2,17 @@
 
 use super::*;
 
-async fn before_login(script: Script) -> (TcpStream, JoinHandle<CloseReason>) {
+async fn connect_unauthenticated(script: ScriptedService) -> (TcpStream, JoinHandle<CloseReason>) {
     connect_with(script, limits(), SecurityProtocol::SaslPlaintext, CancellationToken::new()).await
 }
 
 #[tokio::test]
 async fn limits_frame_size_before_authentication() {
-    let (mut client, server) = before_login(Script::default()).await;
+    let (mut client, server) = connect_unauthenticated(ScriptedService::default()).await;
     send(&mut client, &[b'a'; 17]).await;
     assert!(matches!(server.await.unwrap(), CloseReason::FrameLength { len: 17, max: 16 }));
 
-    let (mut client, _server) = before_login(Script::default()).await;
+    let (mut client, _server) = connect_unauthenticated(ScriptedService::default()).await;
     send(&mut client, b"in").await;
     send(&mut client, &[b'a'; 17]).await;
     assert_eq!(receive(&mut client).await, b"in");
@@ -20,8 +20,8 @@ async fn limits_frame_size_before_authentication() {
 }
 
 #[tokio::test]
-async fn a_session_that_closes_answers_first_and_handles_nothing_more() {
-    let script = Script::default();
+async fn closing_session_responds_and_handles_no_more_requests() {
+    let script = ScriptedService::default();
     let calls = Arc::clone(&script.calls);
     script.gate.notify_one();
     let (mut client, server) = connect(script).await;
@@ -32,8 +32,8 @@ async fn a_session_that_closes_answers_first_and_handles_nothing_more() {
 }
 
 #[tokio::test]
-async fn a_pause_holds_back_requests_but_no_response() {
-    let script = Script::default();
+async fn throttle_delays_requests_but_not_responses() {
+    let script = ScriptedService::default();
     let calls = Arc::clone(&script.calls);
     let (mut client, _server) = connect(script).await;
     client.write_all(b"\0\0\0\x01p\0\0\0\x02pp\0\0\0\x01n").await.unwrap();
@@ -46,7 +46,7 @@ async fn a_pause_holds_back_requests_but_no_response() {
 async fn unread_responses_apply_backpressure() {
     let file = tempfile::tempfile().unwrap();
     file.set_len(1 << 30).unwrap();
-    let script = Script { file: Some(Arc::new(file)), ..Script::default() };
+    let script = ScriptedService { file: Some(Arc::new(file)), ..ScriptedService::default() };
     let calls = Arc::clone(&script.calls);
     let (mut client, _server) = connect(script).await;
     client.write_all(&b"\0\0\0\x01f".repeat(100)).await.unwrap();
@@ -55,7 +55,7 @@ async fn unread_responses_apply_backpressure() {
 }
 
 #[tokio::test]
-async fn frames_that_are_larger_than_the_budget_all_arrive() {
+async fn receives_frames_larger_than_budget() {
     const FRAME_BYTES: usize = 1_000_000;
     let metrics = ConnectionMetrics::default();
     let budget = Arc::new(Budget::new(FRAME_BYTES, &metrics));
@@ -63,7 +63,7 @@ async fn frames_that_are_larger_than_the_budget_all_arrive() {
     let exchange = async || {
         let (plain, open) = (SecurityProtocol::Plaintext, CancellationToken::new());
         let (mut client, _server) =
-            connect_with(Script::default(), limits.clone(), plain, open).await;
+            connect_with(ScriptedService::default(), limits.clone(), plain, open).await;
         client.write_u32(FRAME_BYTES as u32).await.unwrap();
         for _ in 0..10 {
             client.write_all(&vec![b'a'; FRAME_BYTES / 10]).await.unwrap();
@@ -80,6 +80,10 @@ async fn frames_that_are_larger_than_the_budget_all_arrive() {
 }
 
 #[test]
-fn a_connection_is_small() {
-    assert!(size_of::<Connection<'_, Script>>() <= 768, "{}", size_of::<Connection<'_, Script>>());
+fn connection_state_is_small() {
+    assert!(
+        size_of::<Connection<'_, ScriptedService>>() <= 768,
+        "{}",
+        size_of::<Connection<'_, ScriptedService>>()
+    );
 }

@@ -86,8 +86,8 @@ fn fetch(coordinator: &GroupCoordinator, topic: &'static str) -> Result<i64, Err
 }
 
 /// Retries while the groups are loading, as clients do.
-async fn fetch_patiently(coordinator: &GroupCoordinator, topic: &'static str) -> i64 {
-    let answered = async {
+async fn fetch_with_retry(coordinator: &GroupCoordinator, topic: &'static str) -> i64 {
+    let retried = async {
         loop {
             match fetch(coordinator, topic) {
                 Ok(offset) => return offset,
@@ -96,7 +96,7 @@ async fn fetch_patiently(coordinator: &GroupCoordinator, topic: &'static str) ->
             }
         }
     };
-    tokio::time::timeout(Duration::from_secs(60), answered).await.expect("it is never loaded")
+    tokio::time::timeout(Duration::from_secs(60), retried).await.expect("it is never loaded")
 }
 
 #[tokio::test]
@@ -106,7 +106,7 @@ async fn loads_groups_after_disk_recovers() {
     log.failures.lock().extend([ErrorCode::KAFKA_STORAGE_ERROR, ErrorCode::NOT_LEADER_OR_FOLLOWER]);
     let coordinator = start(&log);
     assert!(!coordinator.is_loaded());
-    assert_eq!(fetch_patiently(&coordinator, "t").await, 7);
+    assert_eq!(fetch_with_retry(&coordinator, "t").await, 7);
     assert!(log.failures.lock().is_empty() && coordinator.is_loaded());
     assert_eq!(commit(&coordinator, "t", 8).await, ErrorCode::NONE);
 }
@@ -115,7 +115,7 @@ async fn loads_groups_after_disk_recovers() {
 async fn timed_out_commit_applies_once_replicated() {
     let log = Arc::new(TestLog::new(false));
     let coordinator = start(&log);
-    assert_eq!(fetch_patiently(&coordinator, "t").await, -1);
+    assert_eq!(fetch_with_retry(&coordinator, "t").await, -1);
     assert_eq!(commit(&coordinator, "t", 5).await, ErrorCode::COORDINATOR_NOT_AVAILABLE);
     assert_eq!(fetch(&coordinator, "t"), Ok(-1), "it may be lost");
     assert_eq!(coordinator.delete(&"g".into()).await, Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
@@ -134,7 +134,7 @@ async fn serves_offsets_read_only_below_min_isr() {
     log.commit();
     log.write(&[written("new", 2)]);
     let coordinator = start(&log);
-    assert_eq!(fetch_patiently(&coordinator, "old").await, 1);
+    assert_eq!(fetch_with_retry(&coordinator, "old").await, 1);
     let loading = ErrorCode::COORDINATOR_LOAD_IN_PROGRESS;
     // The previous coordinator may or may not have acknowledged it.
     assert_eq!(fetch(&coordinator, "new"), Err(loading));
@@ -143,7 +143,7 @@ async fn serves_offsets_read_only_below_min_isr() {
     assert!(coordinator.is_loaded(), "it does what it can");
     assert_eq!(coordinator.list().1.len(), 1);
     log.commit();
-    assert_eq!(fetch_patiently(&coordinator, "new").await, 2);
+    assert_eq!(fetch_with_retry(&coordinator, "new").await, 2);
     assert_eq!(fetch(&coordinator, "old"), Ok(1));
 }
 
@@ -152,7 +152,7 @@ async fn serves_offsets_read_only_below_min_isr() {
 async fn does_not_report_unknown_member_below_min_isr() {
     let log = Arc::new(TestLog::new(true));
     let before = start(&log);
-    fetch_patiently(&before, "t").await;
+    fetch_with_retry(&before, "t").await;
     let (mut ends, mut epochs) = (Vec::new(), Vec::new());
     for id in ["a", "b"] {
         let request = ConsumerGroupHeartbeatRequest {
@@ -163,18 +163,18 @@ async fn does_not_report_unknown_member_below_min_isr() {
             topic_partitions: Some(Vec::new()),
             ..Default::default()
         };
-        let beat = ConsumerHeartbeat { request, version: 1, ..Default::default() };
-        let answer = before.consumer_heartbeat(beat, |_| true).await;
-        assert_eq!(answer.error_code, ErrorCode::NONE.0);
+        let heartbeat = ConsumerHeartbeat { request, version: 1, ..Default::default() };
+        let response = before.consumer_heartbeat(heartbeat, |_| true).await;
+        assert_eq!(response.error_code, ErrorCode::NONE.0);
         ends.push(log.end());
-        epochs.push(answer.member_epoch);
-        assert_eq!(before.check_fetch("g", (Some(id), answer.member_epoch)), Ok(()));
+        epochs.push(response.member_epoch);
+        assert_eq!(before.check_fetch("g", (Some(id), response.member_epoch)), Ok(()));
     }
 
     // The new leader does not yet know whether the second member's records are committed.
     log.commit_to(ends[0]);
     let coordinator = start(&log);
-    fetch_patiently(&coordinator, "t").await;
+    fetch_with_retry(&coordinator, "t").await;
     let loading = Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
     assert_eq!(coordinator.check_fetch("g", (Some("b"), epochs[1])), loading);
     assert_eq!(coordinator.check_fetch("g", (Some("a"), epochs[0])), Ok(()));
@@ -186,7 +186,7 @@ async fn skips_and_counts_unreadable_records() {
     log.write(&[written("t", 1), (Bytes::from_static(b"x"), None), written("u", 2)]);
     log.write(&[written("t", 3)]);
     let coordinator = start(&log);
-    assert_eq!(fetch_patiently(&coordinator, "t").await, 3);
+    assert_eq!(fetch_with_retry(&coordinator, "t").await, 3);
     assert_eq!(fetch(&coordinator, "u"), Ok(2));
     assert_eq!(coordinator.inner.metrics.skipped_group_records.get(), 1);
 }
@@ -197,10 +197,10 @@ async fn appends_during_load_apply_only_once_committed() {
     let log = Arc::new(TestLog::new(false));
     log.write(&[written("t", 1)]);
     let coordinator = start(&log);
-    while !log.is_waited_for() {
+    while !log.has_waiters() {
         tokio::task::yield_now().await;
     }
     log.write(&[written("t", 2)]);
     log.commit_to(1);
-    assert_eq!(fetch_patiently(&coordinator, "t").await, 1);
+    assert_eq!(fetch_with_retry(&coordinator, "t").await, 1);
 }

@@ -77,7 +77,7 @@ fn wakes_followers_even_if_another_flush_came_first() {
     let dir = tempfile::tempdir().unwrap();
     let (_partitions, partition, _) = host(dir.path(), &[1, 2]);
     let follower = FetchWait::new();
-    partition.watch(&follower, News::Grown);
+    partition.watch(&follower, PartitionEvent::Appended);
     let (wait, commit) = produce(&partition);
     storage::FlushTarget::flush(&*partition).unwrap();
     assert_eq!(follower.woken().now_or_never(), None);
@@ -96,7 +96,7 @@ async fn follower_does_not_repeat_a_running_flush() {
         FromLeader { position, high_watermark: 0, log_start_offset: 0, records: batch() };
     {
         let _blocked = syncs.gate.write();
-        partition.take(&response, 0).unwrap();
+        partition.append_as_follower(&response, 0).unwrap();
         while syncs.count.load(Ordering::SeqCst) == 0 {
             std::thread::yield_now();
         }

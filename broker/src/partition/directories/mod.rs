@@ -3,8 +3,8 @@
 //! | file | purpose |
 //! |---|---|
 //! | [`gate`](super::gate) | whether a directory accepts writes |
-//! | [`places`] | placement decisions, without I/O |
-//! | [`notes`] | the placement file in the first directory |
+//! | [`placements`] | placement decisions, without I/O |
+//! | [`placement_file`] | the placement file in the first directory |
 //!
 //! The first directory also holds the metadata, so its failure stops the process. Any other failure
 //! takes only that directory's replicas offline.
@@ -15,8 +15,8 @@
 //! - A replica has at most one authoritative log. Its other directories are set aside, never
 //!   deleted.
 
-mod notes;
-mod places;
+mod placement_file;
+mod placements;
 #[cfg(test)]
 mod tests;
 
@@ -30,9 +30,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::gate::{LogDirGate, Probe};
 use crate::clock::Clock;
-pub(crate) use notes::{Notes, NotesError};
-use places::Places;
-pub(super) use places::{Key, Place};
+pub(crate) use placement_file::{PlacementFile, PlacementFileError};
+use placements::Placements;
+pub(super) use placements::{Key, Placement};
 
 /// A log directory that was opened.
 #[derive(Debug)]
@@ -53,8 +53,8 @@ impl Directory {
         log_dir: Arc<LogDir>,
         (flusher, gate): (Arc<Flusher>, Arc<LogDirGate>),
     ) -> Self {
-        let closing = Arc::clone(&gate);
-        log_dir.failure().on_failure(Box::new(move |error| closing.refused(error)));
+        let failure_gate = Arc::clone(&gate);
+        log_dir.failure().on_failure(Box::new(move |error| failure_gate.report_error(error)));
         Self { id, name, log_dir, flusher, gate }
     }
 
@@ -76,7 +76,7 @@ impl Directory {
 
 /// An additional log directory that could not be opened.
 #[derive(Debug)]
-pub(crate) struct ClosedDirectory {
+pub(crate) struct OfflineDirectory {
     pub(crate) name: String,
     /// Its last known id, or `None` if it was never opened.
     pub(crate) id: Option<Uuid>,
@@ -87,24 +87,24 @@ pub(crate) struct ClosedDirectory {
 pub(crate) struct Directories {
     /// The metadata directory comes first.
     open: Vec<Arc<Directory>>,
-    closed: Vec<ClosedDirectory>,
-    places: Mutex<Places>,
+    closed: Vec<OfflineDirectory>,
+    placements: Mutex<Placements>,
 }
 
 impl Directories {
-    /// Creates the set. `notes` is the placement file, or `None` if there has only ever been one
+    /// Creates the set. `placement_file` is the placement file, or `None` if there has only ever been one
     /// directory.
     pub(crate) fn new(
         first: Directory,
-        further: Vec<Directory>,
-        closed: Vec<ClosedDirectory>,
-        notes: Option<Notes>,
+        additional: Vec<Directory>,
+        closed: Vec<OfflineDirectory>,
+        placement_file: Option<PlacementFile>,
     ) -> Self {
-        let open: Vec<_> = std::iter::once(first).chain(further).map(Arc::new).collect();
+        let open: Vec<_> = std::iter::once(first).chain(additional).map(Arc::new).collect();
         let ids = open.iter().map(|directory| directory.id).collect();
-        let closed_ids = closed.iter().filter_map(|directory| directory.id).collect();
-        let places = Mutex::new(Places::new(ids, closed_ids, notes));
-        Self { open, closed, places }
+        let offline_ids = closed.iter().filter_map(|directory| directory.id).collect();
+        let placements = Mutex::new(Placements::new(ids, offline_ids, placement_file));
+        Self { open, closed, placements }
     }
 
     /// Returns the directory that holds the metadata.
@@ -118,7 +118,7 @@ impl Directories {
     }
 
     /// Returns the directories that could not be opened.
-    pub(crate) fn closed(&self) -> &[ClosedDirectory] {
+    pub(crate) fn closed(&self) -> &[OfflineDirectory] {
         &self.closed
     }
 
@@ -134,8 +134,8 @@ impl Directories {
 
     /// Returns whether a placement file exists. Without one, all replicas are in the first
     /// directory.
-    pub(super) fn have_notes(&self) -> bool {
-        self.places.lock().have_notes()
+    pub(super) fn has_placement_file(&self) -> bool {
+        self.placements.lock().has_placement_file()
     }
 
     /// Returns the number of offline directories.
@@ -145,11 +145,11 @@ impl Directories {
 
     /// Subscribes to changes in any directory's writability.
     pub(crate) fn changes(&self) -> watch::Receiver<u64> {
-        self.first().gate.changes_of_any()
+        self.first().gate.any_changes()
     }
 
     /// Returns whether heartbeats must report the broker as unwritable (KIP-858). With several
-    /// directories, replicas withdraw individually, see [`super::withdrawals`].
+    /// directories, replicas withdraw individually, see [`super::resignations`].
     pub(crate) fn are_offline(&self) -> bool {
         let writes = self.first().gate.writes();
         writes == Writes::Failed || (writes == Writes::Full && self.is_single())
@@ -157,11 +157,11 @@ impl Directories {
 
     /// Looks up an open directory by path.
     pub(super) fn by_name(&self, name: &str) -> Result<&Arc<Directory>, DirectoryError> {
-        let is_it = |known: &str| std::path::Path::new(known) == std::path::Path::new(name);
-        match self.open.iter().find(|directory| is_it(&directory.name)) {
+        let matches = |path: &str| std::path::Path::new(path) == std::path::Path::new(name);
+        match self.open.iter().find(|directory| matches(&directory.name)) {
             Some(directory) if directory.has_failed() => Err(DirectoryError::Offline),
             Some(directory) => Ok(directory),
-            None if self.closed.iter().any(|closed| is_it(&closed.name)) => {
+            None if self.closed.iter().any(|closed| matches(&closed.name)) => {
                 Err(DirectoryError::Offline)
             }
             None => Err(DirectoryError::Unknown),
@@ -169,19 +169,19 @@ impl Directories {
     }
 
     /// Returns a replica's placement, if it has one.
-    pub(super) fn place(&self, key: &Key) -> Option<Place> {
-        self.places.lock().get(key)
+    pub(super) fn placement(&self, key: &Key) -> Option<Placement> {
+        self.placements.lock().get(key)
     }
 
     /// The open directory that a place names.
-    pub(super) fn at(&self, place: Place) -> Option<&Arc<Directory>> {
-        match place {
-            Place::In(index) => self.open.get(index),
-            Place::Closed | Place::Gone { .. } => None,
+    pub(super) fn at(&self, placement: Placement) -> Option<&Arc<Directory>> {
+        match placement {
+            Placement::Online(index) => self.open.get(index),
+            Placement::Offline | Placement::Missing { .. } => None,
         }
     }
 
-    /// Applies the results of the startup scan, see [`Places::found`].
+    /// Applies the results of the startup scan, see [`Placements::found`].
     ///
     /// # Errors
     /// If the placements cannot be persisted.
@@ -190,7 +190,7 @@ impl Directories {
         replicas: &[(Key, Vec<usize>)],
         prefers: impl Fn(&Key, usize, usize) -> bool,
     ) -> Result<Vec<(Key, usize)>, DiskError> {
-        self.places.lock().found(replicas, prefers)
+        self.placements.lock().found(replicas, prefers)
     }
 
     /// Durably assigns each replica to its requested directory, or else the writable one with the
@@ -198,10 +198,12 @@ impl Directories {
     ///
     /// # Errors
     /// If the placements cannot be persisted. The replicas stay unassigned.
-    pub(super) fn give_places(&self, replicas: &[(Key, &str)]) -> Result<(), DiskError> {
-        let takes: Vec<bool> = self.open.iter().map(|directory| directory.gate.is_open()).collect();
-        let works: Vec<bool> = self.open.iter().map(|directory| !directory.has_failed()).collect();
-        self.places.lock().give(replicas, &takes, &works)
+    pub(super) fn assign_directories(&self, replicas: &[(Key, &str)]) -> Result<(), DiskError> {
+        let writable: Vec<bool> =
+            self.open.iter().map(|directory| directory.gate.is_open()).collect();
+        let healthy: Vec<bool> =
+            self.open.iter().map(|directory| !directory.has_failed()).collect();
+        self.placements.lock().assign(replicas, &writable, &healthy)
     }
 
     /// Durably records that a replica has moved.
@@ -210,19 +212,19 @@ impl Directories {
     /// If the write fails. Unless the error is transient, the persisted placement is unknown.
     pub(super) fn moved(&self, key: Key, to: &Arc<Directory>) -> Result<(), DiskError> {
         let at = self.open.iter().position(|directory| Arc::ptr_eq(directory, to)).unwrap_or(0);
-        self.places.lock().moved(key, at)
+        self.placements.lock().moved(key, at)
     }
 
     /// Sets the preferred directory of a future replica (KIP-113).
     pub(super) fn prefer(&self, topic: &str, partition: i32, to: &Arc<Directory>) {
         let at = self.open.iter().position(|directory| Arc::ptr_eq(directory, to)).unwrap_or(0);
-        self.places.lock().prefer((topic.to_owned(), partition), at);
+        self.placements.lock().prefer((topic.to_owned(), partition), at);
     }
 
     /// Removes the placements of replicas that left this node.
     pub(super) fn forget(&self, keys: &[Key]) {
-        let mut places = self.places.lock();
-        keys.iter().for_each(|key| places.forget(key));
+        let mut placements = self.placements.lock();
+        keys.iter().for_each(|key| placements.forget(key));
     }
 }
 

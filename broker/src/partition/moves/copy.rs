@@ -9,7 +9,7 @@ use storage::log::{AppendError, OpenError, Read, ReadError};
 use storage::{DiskError, DiskFailure, Folder, FutureLog, Log};
 use thiserror::Error;
 
-use super::{Move, NO_CUT};
+use super::{Move, NO_TRUNCATION};
 use crate::partition::hosted::{Inner, Partition};
 use crate::partition::read::join;
 use crate::partition::registry::Partitions;
@@ -19,9 +19,9 @@ const CHUNK_BYTES: usize = 1 << 20;
 /// Bytes of the copy that are written before they are synced.
 const UNSYNCED_BYTES: u64 = 64 << 20;
 /// Maximum bytes left for the final sync, which blocks writers.
-const LAST_UNSYNCED_BYTES: u64 = 8 << 20;
+const MAX_FINAL_SYNC_BYTES: u64 = 8 << 20;
 /// Maximum chunks copied while writers are blocked. More are first copied without the lock.
-const LAST_CHUNKS: usize = 4;
+const MAX_FINAL_CHUNKS: usize = 4;
 
 /// The result of a copy step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,9 +29,9 @@ pub(super) enum Step {
     /// This many bytes were copied. More may remain.
     Copied(u64),
     /// The target directory is temporarily unwritable.
-    Waits,
+    Blocked,
     /// The move completed or was cancelled.
-    Ended,
+    Finished,
 }
 
 /// An error that aborts a move.
@@ -52,12 +52,12 @@ enum CopyError {
 }
 
 impl CopyError {
-    fn is_of_removed_segment(&self) -> bool {
+    fn is_segment_deleted(&self) -> bool {
         matches!(self, Self::Read(ReadError::Disk(error)) if error.failure == DiskFailure::NotFound)
     }
 
     /// Returns the target disk's error, if that was the cause.
-    fn of_target(&self) -> Option<&DiskError> {
+    fn target_error(&self) -> Option<&DiskError> {
         match self {
             Self::Append(AppendError::Disk(error))
             | Self::Open(OpenError::Disk(error))
@@ -70,84 +70,84 @@ impl CopyError {
 /// Copies one replica's log.
 pub(super) struct Copier {
     partition: Arc<Partition>,
-    moving: Arc<Move>,
+    active_move: Arc<Move>,
     /// The future log, once created.
     future: Option<FutureLog>,
     unsynced: u64,
 }
 
 impl Copier {
-    pub(super) fn new(partition: Arc<Partition>, moving: Arc<Move>) -> Self {
-        Self { partition, moving, future: None, unsynced: 0 }
+    pub(super) fn new(partition: Arc<Partition>, active_move: Arc<Move>) -> Self {
+        Self { partition, active_move, future: None, unsynced: 0 }
     }
 
     /// Copies a chunk, and promotes the future log once it has caught up.
     pub(super) fn step(&mut self, partitions: &Partitions) -> Step {
-        let moving = Arc::clone(&self.moving);
-        let gate = &moving.to.gate;
+        let active_move = Arc::clone(&self.active_move);
+        let gate = &active_move.to.gate;
         if !gate.is_open() && !gate.has_failed() {
-            if self.future.is_none() && self.is_wanted(&self.partition.inner.lock()) {
-                self.moving.has_copy.store(false, Ordering::Release);
-                return Step::Waits;
+            if self.future.is_none() && self.is_current(&self.partition.inner.lock()) {
+                self.active_move.has_copy.store(false, Ordering::Release);
+                return Step::Blocked;
             }
             // The copy occupies space that the target's partitions need.
-            return self.stay("the target directory is full, or the move was cancelled");
+            return self.abort("the target directory is full, or the move was cancelled");
         }
         let error = match self.copy(partitions) {
             Ok(step) => {
-                if step == Step::Ended {
-                    self.give_up();
+                if step == Step::Finished {
+                    self.discard_future_log();
                 }
                 return step;
             }
             Err(error) => error,
         };
         // Rereading cannot fix an error on the target disk.
-        let is_cut = error.of_target().is_none() && self.moving.is_cut();
-        if is_cut || error.is_of_removed_segment() {
+        let is_truncated = error.target_error().is_none() && self.active_move.is_truncated();
+        if is_truncated || error.is_segment_deleted() {
             // The read raced with truncation or retention.
             return Step::Copied(0);
         }
         // Deleting the copy frees the space on a full disk.
-        let refused = error.of_target().filter(|error| error.failure != DiskFailure::Full);
-        if let Some(error) = refused {
-            gate.refused(error);
+        let disk_error = error.target_error().filter(|error| error.failure != DiskFailure::Full);
+        if let Some(error) = disk_error {
+            gate.report_error(error);
             if error.is_transient() {
-                return Step::Waits;
+                return Step::Blocked;
             }
         }
-        self.stay(&format!("{error}: {}", source(&error)))
+        self.abort(&format!("{error}: {}", source(&error)))
     }
 
-    fn stay(&mut self, why: &str) -> Step {
+    fn abort(&mut self, reason: &str) -> Step {
         tracing::error!(
-            partition = %self.partition, to = %self.moving.to.name, "the replica stays in its log directory: {why}"
+            partition = %self.partition, to = %self.active_move.to.name, "the replica stays in its log directory: {reason}"
         );
-        self.give_up();
-        Step::Ended
+        self.discard_future_log();
+        Step::Finished
     }
 
     fn copy(&mut self, partitions: &Partitions) -> Result<Step, CopyError> {
         let now_ms = partitions.now_ms();
-        let Some(mut future) = self.begun(now_ms)? else {
-            return Ok(Step::Ended);
+        let Some(mut future) = self.ensure_future_log(now_ms)? else {
+            return Ok(Step::Finished);
         };
         let copied = self.copy_chunk(&mut future.log, now_ms);
-        let has_all = matches!(copied, Ok(Some((_, true))));
-        if has_all && self.unsynced <= LAST_UNSYNCED_BYTES {
-            return self.take_place(partitions, future, now_ms);
+        let caught_up = matches!(copied, Ok(Some((_, true))));
+        if caught_up && self.unsynced <= MAX_FINAL_SYNC_BYTES {
+            return self.promote(partitions, future, now_ms);
         }
-        if has_all {
+        if caught_up {
             // Records appended during the flush make a smaller next round.
             future.log.flush()?;
             self.unsynced = 0;
         }
         self.future = Some(future);
-        Ok(copied?.map_or(Step::Ended, |(bytes, _)| Step::Copied(bytes)))
+        Ok(copied?.map_or(Step::Finished, |(bytes, _)| Step::Copied(bytes)))
     }
 
     /// Returns the future log, creating it if needed, or `None` if the move was cancelled.
-    fn begun(&mut self, now_ms: i64) -> Result<Option<FutureLog>, CopyError> {
+    fn ensure_future_log(&mut self, now_ms: i64) -> Result<Option<FutureLog>, CopyError> {
         if let Some(future) = self.future.take() {
             return Ok(Some(future));
         }
@@ -155,17 +155,24 @@ impl Copier {
         let partition = &self.partition;
         {
             let inner = partition.inner.lock();
-            if !self.is_wanted(&inner) {
+            if !self.is_current(&inner) {
                 return Ok(None);
             }
-            self.moving.has_copy.store(true, Ordering::Release);
+            self.active_move.has_copy.store(true, Ordering::Release);
         }
         let config = partition.settings().log.clone();
-        Ok(Some(self.moving.to.log_dir.begin_future(folder(partition), config, now_ms)?))
+        Ok(Some(self.active_move.to.log_dir.begin_future(
+            log_dir_name(partition),
+            config,
+            now_ms,
+        )?))
     }
 
-    fn is_wanted(&self, inner: &Inner) -> bool {
-        let is_this = inner.moving.as_ref().is_some_and(|known| Arc::ptr_eq(known, &self.moving));
+    fn is_current(&self, inner: &Inner) -> bool {
+        let is_this = inner
+            .active_move
+            .as_ref()
+            .is_some_and(|current| Arc::ptr_eq(current, &self.active_move));
         is_this && !inner.replica.log().is_failed()
     }
 
@@ -177,31 +184,36 @@ impl Copier {
     ) -> Result<Option<(u64, bool)>, CopyError> {
         let (read, end) = {
             let inner = self.partition.inner.lock();
-            if !self.is_wanted(&inner) {
+            if !self.is_current(&inner) {
                 return Ok(None);
             }
             let log = inner.replica.log();
-            let cut = self.moving.cut.swap(NO_CUT, Ordering::AcqRel).min(log.end_offset());
-            if cut < copy.end_offset() {
+            let truncation = self
+                .active_move
+                .truncation
+                .swap(NO_TRUNCATION, Ordering::AcqRel)
+                .min(log.end_offset());
+            if truncation < copy.end_offset() {
                 drop(inner);
-                copy.truncate_to(cut, now_ms).inspect_err(|_| self.moving.cut(cut))?;
+                copy.truncate_to(truncation, now_ms)
+                    .inspect_err(|_| self.active_move.record_truncation(truncation))?;
                 return Ok(Some((0, false)));
             }
             (read_next(log, copy)?, log.end_offset())
         };
-        let bytes = append(copy, bytes_of(read)?, now_ms)?;
+        let bytes = append(copy, into_bytes(read)?, now_ms)?;
         self.unsynced += bytes;
         if self.unsynced >= UNSYNCED_BYTES {
             copy.flush()?;
             self.unsynced = 0;
         }
-        self.moving.end.store(copy.end_offset(), Ordering::Release);
-        self.moving.bytes.store(copy.size(), Ordering::Release);
+        self.active_move.end.store(copy.end_offset(), Ordering::Release);
+        self.active_move.bytes.store(copy.size(), Ordering::Release);
         Ok(Some((bytes, bytes == 0 || copy.end_offset() >= end)))
     }
 
     /// Copies the remainder with writers blocked, and promotes the future log.
-    fn take_place(
+    fn promote(
         &mut self,
         partitions: &Partitions,
         mut future: FutureLog,
@@ -209,15 +221,17 @@ impl Copier {
     ) -> Result<Step, CopyError> {
         let partition = Arc::clone(&self.partition);
         let mut inner = partition.inner.lock();
-        if !self.is_wanted(&inner) {
+        if !self.is_current(&inner) {
             self.future = Some(future);
-            return Ok(Step::Ended);
+            return Ok(Step::Finished);
         }
-        if self.moving.is_cut() || !copy_rest(inner.replica.log(), &mut future.log, now_ms)? {
+        if self.active_move.is_truncated()
+            || !copy_rest(inner.replica.log(), &mut future.log, now_ms)?
+        {
             self.future = Some(future);
             return Ok(Step::Copied(0));
         }
-        let (from, to) = (partition.home(), &self.moving.to);
+        let (from, to) = (partition.directory(), &self.active_move.to);
         future.log.take_state_of(inner.replica.log());
         let committed = inner.replica.high_watermark().offset;
         let adopted = to.log_dir.adopt(future, committed, now_ms);
@@ -233,40 +247,42 @@ impl Copier {
                 // The next start may use either log, so keep both and keep them identical.
                 inner.replica.log_mut().fail();
             }
-            partitions.directories().first().gate.refused(&error);
-            inner.moving = None;
-            return Ok(Step::Ended);
+            partitions.directories().first().gate.report_error(&error);
+            inner.active_move = None;
+            return Ok(Step::Finished);
         }
         let (old, changed) = inner.replica.move_to(log);
-        *partition.home.write() = Arc::clone(to);
-        inner.moving = None;
-        let wakeups = inner.news(changed);
+        *partition.directory.write() = Arc::clone(to);
+        inner.active_move = None;
+        let wakeups = inner.wakeups_for(changed);
         drop(inner);
         wakeups.wake();
         partitions.notify_of_change();
         drop(old);
         // A new topic of the same name may get its log there.
         let mut renamed = (Vec::new(), Vec::new());
-        partitions
-            .between_images(|| renamed = from.log_dir.rename_to_remove(&[folder(&partition)]));
-        let (folders, mut errors) = renamed;
-        errors.extend(from.log_dir.remove_renamed(&folders));
+        partitions.with_image_lock(|| {
+            renamed = from.log_dir.rename_to_remove(&[log_dir_name(&partition)]);
+        });
+        let (dirs, mut errors) = renamed;
+        errors.extend(from.log_dir.remove_renamed(&dirs));
         report(&partition, errors);
         tracing::info!(%partition, from = %from.name, to = %to.name, "the replica has moved");
-        Ok(Step::Ended)
+        Ok(Step::Finished)
     }
 
     /// Discards the future log, if any.
-    fn give_up(&mut self) {
+    fn discard_future_log(&mut self) {
         let mut inner = self.partition.inner.lock();
-        if inner.moving.as_ref().is_some_and(|known| Arc::ptr_eq(known, &self.moving)) {
-            inner.moving = None;
+        if inner.active_move.as_ref().is_some_and(|current| Arc::ptr_eq(current, &self.active_move))
+        {
+            inner.active_move = None;
         }
         drop(inner);
         self.future = None;
-        let to = &self.moving.to;
+        let to = &self.active_move.to;
         if !to.has_failed()
-            && let Err(error) = to.log_dir.remove_future(&folder(&self.partition))
+            && let Err(error) = to.log_dir.remove_future(&log_dir_name(&self.partition))
         {
             tracing::warn!(
                 "cannot remove the copy left by a cancelled move; it uses disk space until the \
@@ -276,7 +292,7 @@ impl Copier {
     }
 }
 
-fn folder(partition: &Partition) -> Folder {
+fn log_dir_name(partition: &Partition) -> Folder {
     Folder {
         topic: partition.topic.to_string(),
         partition: partition.index,
@@ -285,7 +301,7 @@ fn folder(partition: &Partition) -> Folder {
 }
 
 fn remove(from: &super::Directory, partition: &Partition) {
-    report(partition, from.log_dir.remove_logs(&[folder(partition)]));
+    report(partition, from.log_dir.remove_logs(&[log_dir_name(partition)]));
 }
 
 fn report(partition: &Partition, errors: Vec<DiskError>) {
@@ -306,7 +322,7 @@ fn read_next(log: &Log, copy: &Log) -> Result<Read, ReadError> {
     log.read(offset, log.end(), CHUNK_BYTES, true)
 }
 
-fn bytes_of(read: Read) -> Result<Bytes, CopyError> {
+fn into_bytes(read: Read) -> Result<Bytes, CopyError> {
     let slice = match read {
         Read::Empty => return Ok(Bytes::new()),
         Read::Memory(slice) => slice,
@@ -333,7 +349,7 @@ fn append(copy: &mut Log, records: Bytes, now_ms: i64) -> Result<u64, CopyError>
 
 /// Copies the remainder. Returns `false` if it is too large to copy while writers wait.
 fn copy_rest(log: &Log, copy: &mut Log, now_ms: i64) -> Result<bool, CopyError> {
-    for _ in 0..LAST_CHUNKS {
+    for _ in 0..MAX_FINAL_CHUNKS {
         // Or all of it was deleted, and the segment is still there.
         if log.size() == 0 || log.start_offset() == log.end_offset() {
             if copy.end_offset() != log.end_offset() || copy.size() > 0 {
@@ -344,7 +360,7 @@ fn copy_rest(log: &Log, copy: &mut Log, now_ms: i64) -> Result<bool, CopyError> 
         if copy.size() > 0 && copy.end_offset() == log.end_offset() {
             return Ok(true);
         }
-        if append(copy, bytes_of(read_next(log, copy)?)?, now_ms)? == 0 {
+        if append(copy, into_bytes(read_next(log, copy)?)?, now_ms)? == 0 {
             return Err(CopyError::Unreadable);
         }
     }

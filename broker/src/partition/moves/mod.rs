@@ -30,9 +30,9 @@ use super::registry::Partitions;
 use copy::{Copier, Step};
 
 /// Sentinel for no pending truncation.
-const NO_CUT: i64 = i64::MAX;
+const NO_TRUNCATION: i64 = i64::MAX;
 /// Delay while no target is writable, and the longest single throttle sleep.
-const PAUSE: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The shared state of a move in progress.
 #[derive(Debug)]
@@ -42,7 +42,7 @@ pub(crate) struct Move {
     end: AtomicI64,
     bytes: AtomicU64,
     /// A truncation offset not yet applied to the copy.
-    cut: AtomicI64,
+    truncation: AtomicI64,
     /// Whether a copy exists or is being created. Compaction waits, so the copy misses no
     /// transaction markers.
     pub(super) has_copy: AtomicBool,
@@ -55,18 +55,18 @@ impl Move {
             to: Arc::clone(to),
             end: AtomicI64::new(start),
             bytes: AtomicU64::new(0),
-            cut: AtomicI64::new(NO_CUT),
+            truncation: AtomicI64::new(NO_TRUNCATION),
             has_copy: AtomicBool::new(false),
         })
     }
 
-    fn is_cut(&self) -> bool {
-        self.cut.load(Ordering::Acquire) != NO_CUT
+    fn is_truncated(&self) -> bool {
+        self.truncation.load(Ordering::Acquire) != NO_TRUNCATION
     }
 
     /// Records a truncation of the source log.
-    pub(super) fn cut(&self, end: i64) {
-        self.cut.fetch_min(end, Ordering::AcqRel);
+    pub(super) fn record_truncation(&self, end: i64) {
+        self.truncation.fetch_min(end, Ordering::AcqRel);
     }
 }
 
@@ -74,11 +74,11 @@ impl Move {
 #[derive(Debug, Default)]
 pub(super) struct Moves {
     waiting: Mutex<Vec<(Arc<Partition>, Arc<Move>)>>,
-    wanted: Notify,
+    queued: Notify,
     /// `replica.alter.log.dirs.io.max.bytes.per.second`; 0: no limit is known yet.
     bytes_per_second: AtomicU64,
     /// Moves interrupted by a restart, with their targets.
-    left: Mutex<Vec<(Key, Arc<Directory>)>>,
+    interrupted: Mutex<Vec<(Key, Arc<Directory>)>>,
 }
 
 impl Moves {
@@ -88,15 +88,17 @@ impl Moves {
     }
 
     /// Records a move interrupted by a restart.
-    pub(super) fn were_left(&self, key: Key, to: &Arc<Directory>) {
-        self.left.lock().push((key, Arc::clone(to)));
+    pub(super) fn record_interrupted(&self, key: Key, to: &Arc<Directory>) {
+        self.interrupted.lock().push((key, Arc::clone(to)));
     }
 }
 
 impl Inner {
     /// Whether the log is being copied to another directory.
-    pub(super) fn is_copied(&self) -> bool {
-        self.moving.as_ref().is_some_and(|moving| moving.has_copy.load(Ordering::Acquire))
+    pub(super) fn has_future_log(&self) -> bool {
+        self.active_move
+            .as_ref()
+            .is_some_and(|active_move| active_move.has_copy.load(Ordering::Acquire))
     }
 }
 
@@ -104,9 +106,9 @@ impl Partition {
     /// Returns the future log's size, lag and directory, if the replica is moving.
     pub(crate) fn future(&self) -> Option<(u64, i64, Arc<Directory>)> {
         let inner = self.inner.lock();
-        let moving = inner.moving.as_ref()?;
-        let lag = inner.replica.log().end_offset() - moving.end.load(Ordering::Acquire);
-        Some((moving.bytes.load(Ordering::Acquire), lag.max(0), Arc::clone(&moving.to)))
+        let active_move = inner.active_move.as_ref()?;
+        let lag = inner.replica.log().end_offset() - active_move.end.load(Ordering::Acquire);
+        Some((active_move.bytes.load(Ordering::Acquire), lag.max(0), Arc::clone(&active_move.to)))
     }
 }
 
@@ -142,26 +144,26 @@ impl Partitions {
 
     fn begin_move(&self, partition: &Arc<Partition>, to: &Arc<Directory>) {
         let mut inner = partition.inner.lock();
-        if Arc::ptr_eq(&partition.home(), to) {
-            inner.moving = None;
+        if Arc::ptr_eq(&partition.directory(), to) {
+            inner.active_move = None;
             return;
         }
-        if inner.moving.as_ref().is_some_and(|moving| Arc::ptr_eq(&moving.to, to)) {
+        if inner.active_move.as_ref().is_some_and(|active_move| Arc::ptr_eq(&active_move.to, to)) {
             return;
         }
-        let moving = Move::new(to, inner.replica.log().start_offset());
-        inner.moving = Some(Arc::clone(&moving));
+        let active_move = Move::new(to, inner.replica.log().start_offset());
+        inner.active_move = Some(Arc::clone(&active_move));
         drop(inner);
         tracing::info!(%partition, to = %to.name, "moving the replica to another log directory");
-        self.moves.waiting.lock().push((Arc::clone(partition), moving));
-        self.moves.wanted.notify_one();
+        self.moves.waiting.lock().push((Arc::clone(partition), active_move));
+        self.moves.queued.notify_one();
     }
 
     /// Restarts interrupted moves once the logs are open.
-    pub(super) fn begin_left_moves(&self) {
-        let left = std::mem::take(&mut *self.moves.left.lock());
+    pub(super) fn resume_interrupted_moves(&self) {
+        let interrupted = std::mem::take(&mut *self.moves.interrupted.lock());
         let view = self.view();
-        for ((topic_id, index), to) in left {
+        for ((topic_id, index), to) in interrupted {
             let topic = view.by_id(&topic_id);
             if let Some(Ok(partition)) = topic.map(|topic| topic.partition(index)) {
                 self.begin_move(partition, &to);
@@ -171,7 +173,7 @@ impl Partitions {
 
     /// Executes moves on a blocking thread until `shutdown`.
     pub(crate) async fn run_moves(self: Arc<Self>, shutdown: CancellationToken) {
-        while shutdown.run_until_cancelled(self.moves.wanted.notified()).await.is_some() {
+        while shutdown.run_until_cancelled(self.moves.queued.notified()).await.is_some() {
             let (partitions, stop) = (Arc::clone(&self), shutdown.clone());
             let copying = move || partitions.copy_all(&|| stop.is_cancelled());
             if let Err(error) = tokio::task::spawn_blocking(copying).await {
@@ -185,8 +187,9 @@ impl Partitions {
         let mut copiers: Vec<Copier> = Vec::new();
         loop {
             let new = std::mem::take(&mut *self.moves.waiting.lock());
-            copiers
-                .extend(new.into_iter().map(|(partition, moving)| Copier::new(partition, moving)));
+            copiers.extend(
+                new.into_iter().map(|(partition, active_move)| Copier::new(partition, active_move)),
+            );
             if copiers.is_empty() || is_stopped() {
                 return;
             }
@@ -194,27 +197,27 @@ impl Partitions {
             let mut is_waiting = true;
             copiers.retain_mut(|copier| {
                 let step = copier.step(self);
-                is_waiting &= step == Step::Waits;
+                is_waiting &= step == Step::Blocked;
                 if let Step::Copied(bytes) = step {
                     copied += bytes;
                 }
-                step != Step::Ended
+                step != Step::Finished
             });
             if is_waiting {
-                std::thread::sleep(PAUSE);
+                std::thread::sleep(POLL_INTERVAL);
             }
-            self.pause_after(copied, is_stopped);
+            self.throttle(copied, is_stopped);
         }
     }
 
     /// Sleeps to enforce the rate limit.
-    fn pause_after(&self, copied: u64, is_stopped: &dyn Fn() -> bool) {
+    fn throttle(&self, copied: u64, is_stopped: &dyn Fn() -> bool) {
         let limit = self.moves.bytes_per_second.load(Ordering::Relaxed);
         let Some(ms) = copied.saturating_mul(1000).checked_div(limit) else { return };
-        let mut left = Duration::from_millis(ms);
-        while !left.is_zero() && !is_stopped() {
-            std::thread::sleep(left.min(PAUSE));
-            left = left.saturating_sub(PAUSE);
+        let mut remaining = Duration::from_millis(ms);
+        while !remaining.is_zero() && !is_stopped() {
+            std::thread::sleep(remaining.min(POLL_INTERVAL));
+            remaining = remaining.saturating_sub(POLL_INTERVAL);
         }
     }
 }

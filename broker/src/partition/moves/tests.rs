@@ -16,17 +16,21 @@ const TOPIC: Uuid = Uuid([1; 16]);
 
 /// Starts with these two directories, as after a kill.
 fn start(root: &Path, image: &Arc<MetadataImage>) -> Partitions {
-    start_with_notes_on(Arc::new(OsDisk), root, image)
+    start_with_placement_disk(Arc::new(OsDisk), root, image)
 }
 
-fn start_with_notes_on(disk: Arc<dyn Disk>, root: &Path, image: &Arc<MetadataImage>) -> Partitions {
+fn start_with_placement_disk(
+    disk: Arc<dyn Disk>,
+    root: &Path,
+    image: &Arc<MetadataImage>,
+) -> Partitions {
     let hosted = with_two_directories(root, disk);
-    hosted.put_strays_aside(image).unwrap();
+    hosted.rename_stray_logs(image).unwrap();
     hosted.apply(image);
     hosted
 }
 
-fn name_of(root: &Path, directory: &str) -> String {
+fn path_of(root: &Path, directory: &str) -> String {
     root.join(directory).display().to_string()
 }
 
@@ -34,7 +38,7 @@ fn name_of(root: &Path, directory: &str) -> String {
 fn values(partition: &Partition) -> Vec<String> {
     let (mut values, mut offset) = (Vec::new(), partition.start_offset());
     loop {
-        let bytes = partition.read_own(offset, 1 << 20, -1).unwrap();
+        let bytes = partition.read_local(offset, 1 << 20, -1).unwrap();
         if bytes.is_empty() {
             return values;
         }
@@ -48,17 +52,17 @@ fn values(partition: &Partition) -> Vec<String> {
 }
 
 #[test]
-fn a_replica_moves_while_it_is_written() {
+fn moves_replica_during_writes() {
     let root = tempfile::tempdir().unwrap();
     let image = image_of(TOPIC, 2, 0);
     let hosted = start(root.path(), &image);
     let partition = hosted.get("t", 0).unwrap();
-    assert_eq!(partition.home().name, name_of(root.path(), "a"));
-    assert_eq!(hosted.get("t", 1).unwrap().home().name, name_of(root.path(), "b"));
+    assert_eq!(partition.directory().name, path_of(root.path(), "a"));
+    assert_eq!(hosted.get("t", 1).unwrap().directory().name, path_of(root.path(), "b"));
     (0..100).for_each(|i| append(&partition, &i.to_string()));
     FlushTarget::flush(&*partition).unwrap();
     partition.delete_records(3).unwrap();
-    let elsewhere = hosted.move_replica("t", 0, &name_of(root.path(), "elsewhere"));
+    let elsewhere = hosted.move_replica("t", 0, &path_of(root.path(), "elsewhere"));
     assert_eq!(elsewhere, Err(ErrorCode::LOG_DIR_NOT_FOUND));
     let done = AtomicBool::new(false);
     let written = std::thread::scope(|scope| {
@@ -71,9 +75,9 @@ fn a_replica_moves_while_it_is_written() {
             next
         });
         for directory in ["b", "a", "b"] {
-            hosted.move_replica("t", 0, &name_of(root.path(), directory)).unwrap();
+            hosted.move_replica("t", 0, &path_of(root.path(), directory)).unwrap();
             hosted.copy_all(&|| false);
-            assert_eq!(partition.home().name, name_of(root.path(), directory));
+            assert_eq!(partition.directory().name, path_of(root.path(), directory));
             assert!(partition.future().is_none());
         }
         done.store(true, Ordering::SeqCst);
@@ -87,7 +91,7 @@ fn a_replica_moves_while_it_is_written() {
 
     let hosted = start(root.path(), &image);
     let partition = hosted.get("t", 0).unwrap();
-    assert_eq!(partition.home().name, name_of(root.path(), "b"));
+    assert_eq!(partition.directory().name, path_of(root.path(), "b"));
     assert_eq!(values(&partition), expected);
 }
 
@@ -104,22 +108,22 @@ fn interrupted_move_resumes_after_restart() {
     let partition = hosted.get("t", 0).unwrap();
     "abcde".chars().for_each(|value| append(&partition, &large(value)));
     FlushTarget::flush(&*partition).unwrap();
-    hosted.move_replica("t", 0, &name_of(root.path(), "b")).unwrap();
-    let (of, moving) = hosted.moves.waiting.lock().pop().unwrap();
-    let mut copier = Copier::new(of, moving);
+    hosted.move_replica("t", 0, &path_of(root.path(), "b")).unwrap();
+    let (source, active_move) = hosted.moves.waiting.lock().pop().unwrap();
+    let mut copier = Copier::new(source, active_move);
     assert!(matches!(copier.step(&hosted), Step::Copied(1..)));
     let (bytes, lag, to) = partition.future().unwrap();
-    assert!(bytes > 0 && lag > 0 && to.name == name_of(root.path(), "b"), "{bytes} {lag}");
+    assert!(bytes > 0 && lag > 0 && to.name == path_of(root.path(), "b"), "{bytes} {lag}");
     drop((copier, partition, hosted));
 
     let hosted = start(root.path(), &image);
     let partition = hosted.get("t", 0).unwrap();
-    assert_eq!(partition.home().name, name_of(root.path(), "a"));
+    assert_eq!(partition.directory().name, path_of(root.path(), "a"));
     hosted.copy_all(&|| false);
-    assert_eq!(partition.home().name, name_of(root.path(), "b"));
+    assert_eq!(partition.directory().name, path_of(root.path(), "b"));
     assert_eq!(values(&partition), "abcde".chars().map(large).collect::<Vec<_>>());
-    let folders = std::fs::read_dir(root.path().join("b")).unwrap();
-    let names = folders.map(|entry| entry.unwrap().file_name().to_string_lossy().into_owned());
+    let dirs = std::fs::read_dir(root.path().join("b")).unwrap();
+    let names = dirs.map(|entry| entry.unwrap().file_name().to_string_lossy().into_owned());
     let names: Vec<_> = names.filter(|name| name.starts_with("t-")).collect();
     assert_eq!(names, ["t-0"]);
 }
@@ -130,13 +134,13 @@ fn compacts_log_while_move_waits_for_space() {
     let hosted = start(root.path(), &image_of(TOPIC, 1, 0));
     let partition = hosted.get("t", 0).unwrap();
     let full = std::io::Error::from(std::io::ErrorKind::StorageFull);
-    let to = name_of(root.path(), "b");
+    let to = path_of(root.path(), "b");
     let gate = &hosted.directories().by_name(&to).unwrap().gate;
-    gate.refused(&storage::DiskError::new("write", root.path(), full));
+    gate.report_error(&storage::DiskError::new("write", root.path(), full));
     hosted.move_replica("t", 0, &to).unwrap();
-    let (of, moving) = hosted.moves.waiting.lock().pop().unwrap();
-    assert_eq!(Copier::new(of, moving).step(&hosted), Step::Waits);
-    assert!(!partition.inner.lock().is_copied());
+    let (source, active_move) = hosted.moves.waiting.lock().pop().unwrap();
+    assert_eq!(Copier::new(source, active_move).step(&hosted), Step::Blocked);
+    assert!(!partition.inner.lock().has_future_log());
 }
 
 /// Batches as the leader of this epoch sends them.
@@ -153,7 +157,7 @@ fn from_leader(partition: &Arc<Partition>, value: &str) -> FromLeader {
 }
 
 fn take(partition: &Arc<Partition>, value: &str) {
-    partition.take(&from_leader(partition, value), 0).unwrap();
+    partition.append_as_follower(&from_leader(partition, value), 0).unwrap();
     FlushTarget::flush(&**partition).unwrap();
 }
 
@@ -164,18 +168,18 @@ fn truncation_during_move_applies_to_copy() {
     let hosted = start(root.path(), &image);
     let partition = hosted.get("t", 0).unwrap();
     "abcd".chars().for_each(|value| take(&partition, &large(value)));
-    hosted.move_replica("t", 0, &name_of(root.path(), "b")).unwrap();
-    let (of, moving) = hosted.moves.waiting.lock().pop().unwrap();
-    let mut copier = Copier::new(of, moving);
+    hosted.move_replica("t", 0, &path_of(root.path(), "b")).unwrap();
+    let (source, active_move) = hosted.moves.waiting.lock().pop().unwrap();
+    let mut copier = Copier::new(source, active_move);
     for _ in 0..2 {
         assert!(matches!(copier.step(&hosted), Step::Copied(1..)));
     }
     let position = from_leader(&partition, "").position;
-    let cut = partition.diverged(&position, Divergence { epoch: 0, end_offset: 1 }).unwrap();
-    partition.truncate(&cut, 0).unwrap();
+    let truncation = partition.diverged(&position, Divergence { epoch: 0, end_offset: 1 }).unwrap();
+    partition.truncate(&truncation, 0).unwrap();
     take(&partition, &large('x'));
-    while copier.step(&hosted) != Step::Ended {}
-    assert_eq!(partition.home().name, name_of(root.path(), "b"));
+    while copier.step(&hosted) != Step::Finished {}
+    assert_eq!(partition.directory().name, path_of(root.path(), "b"));
     take(&partition, "y");
     drop((copier, partition, hosted));
 
@@ -195,18 +199,18 @@ fn crash_before_placement_is_persisted_keeps_old_log() {
     append(&partition, "x");
     FlushTarget::flush(&*partition).unwrap();
     // A directory at this path makes the write fail.
-    let in_the_way = root.path().join("a/replica-directories.tmp");
-    std::fs::create_dir(&in_the_way).unwrap();
-    hosted.move_replica("t", 0, &name_of(root.path(), "b")).unwrap();
+    let obstacle = root.path().join("a/replica-directories.tmp");
+    std::fs::create_dir(&obstacle).unwrap();
+    hosted.move_replica("t", 0, &path_of(root.path(), "b")).unwrap();
     hosted.copy_all(&|| false);
-    assert_eq!(partition.home().name, name_of(root.path(), "a"));
+    assert_eq!(partition.directory().name, path_of(root.path(), "a"));
     assert!(root.path().join("b/t-0").exists());
     drop((partition, hosted));
 
-    std::fs::remove_dir(&in_the_way).unwrap();
+    std::fs::remove_dir(&obstacle).unwrap();
     let hosted = start(root.path(), &image);
     let partition = hosted.get("t", 0).unwrap();
-    assert_eq!(partition.home().name, name_of(root.path(), "a"));
+    assert_eq!(partition.directory().name, path_of(root.path(), "a"));
     assert_eq!(values(&partition), ["x"]);
     assert!(root.path().join(format!("b/t-0.{TOPIC}-stray")).exists());
 }
@@ -222,19 +226,19 @@ fn rejects_appends_while_placement_is_uncertain() {
         Call::SyncFolder if fails.load(Ordering::SeqCst) => Err(std::io::Error::other("broken")),
         _ => Ok(()),
     });
-    let hosted = start_with_notes_on(disk, root.path(), &image);
+    let hosted = start_with_placement_disk(disk, root.path(), &image);
     let partition = hosted.get("t", 1).unwrap();
     append(&partition, "x");
     FlushTarget::flush(&*partition).unwrap();
     is_broken.store(true, Ordering::SeqCst);
-    hosted.move_replica("t", 1, &name_of(root.path(), "a")).unwrap();
+    hosted.move_replica("t", 1, &path_of(root.path(), "a")).unwrap();
     hosted.copy_all(&|| false);
-    assert_eq!(partition.home().name, name_of(root.path(), "b"));
+    assert_eq!(partition.directory().name, path_of(root.path(), "b"));
     assert!(partition.inner.lock().replica.log().is_failed());
     drop((partition, hosted));
 
     let hosted = start(root.path(), &image);
     let partition = hosted.get("t", 1).unwrap();
-    assert_eq!(partition.home().name, name_of(root.path(), "a"));
+    assert_eq!(partition.directory().name, path_of(root.path(), "a"));
     assert_eq!(values(&partition), ["x"]);
 }

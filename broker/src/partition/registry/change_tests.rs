@@ -45,8 +45,8 @@ fn updates_only_changed_topics() {
     assert_eq!(apply(&[MetadataRecord::ProducerIds { next_producer_id: 1000 }]), (0, 1));
     assert_eq!(apply(&config(ConfigResource::Broker(None), "log.retention.ms")), (1001, 1));
     let remove = |number| MetadataRecord::RemoveTopic { topic_id: id(number) };
-    let [anew, partition] = topic("t7", id(1001), NODE);
-    assert_eq!(apply(&[remove(7), anew, partition]), (2, 2));
+    let [recreated, partition] = topic("t7", id(1001), NODE);
+    assert_eq!(apply(&[remove(7), recreated, partition]), (2, 2));
     assert_eq!(apply(&[remove(1000)]), (1, 1));
     assert!(hosted.view().by_name("here").is_none() && !dir.path().join("here-0").exists());
     assert!(dir.path().join("t7-0").exists());

@@ -11,7 +11,7 @@ use quorum::record::{BrokerRecord, ConfigResource, MetadataRecord, PartitionChan
 use storage::testing::{Call, HookedDisk, is_log};
 use storage::{DiskError, FlushTarget, LogConfig, LogDir, OsDisk};
 
-use super::tests::{NODE, append, image, image_of, parts_of, with_two_directories};
+use super::tests::{NODE, append, image, image_of, with_disk, with_two_directories};
 use super::*;
 use crate::partition::waiters::CommitWait;
 use crate::partition::{LogDirGate, Produce};
@@ -41,7 +41,7 @@ fn flaky_partitions(dir: &Path, faults: &Arc<Faults>) -> (Partitions, Failed) {
         };
         if fails { Err(std::io::Error::from_raw_os_error(5)) } else { Ok(()) }
     });
-    (parts_of(dir, disk, gate), failed)
+    (with_disk(dir, disk, gate), failed)
 }
 
 /// An append under acks=all.
@@ -51,12 +51,12 @@ fn produce(partition: &Arc<Partition>) -> Result<Arc<CommitWait>, ErrorCode> {
     let wait = CommitWait::new();
     let appended =
         partition.append(Some(&builder.build().unwrap()), Produce::default(), Some((&wait, 0)), 0);
-    appended.map(|_| wait).map_err(|refused| refused.code)
+    appended.map(|_| wait).map_err(|error| error.code)
 }
 
 fn outcome(wait: &Arc<CommitWait>) -> Option<ErrorCode> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
-    runtime.block_on(wait.ended_within(TIMEOUT)).failure(0)
+    runtime.block_on(wait.wait_timeout(TIMEOUT)).failure(0)
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn failed_sync_is_never_acknowledged_and_prevents_clean_shutdown() {
     for wait in &waits {
         assert_eq!(outcome(wait), Some(ErrorCode::KAFKA_STORAGE_ERROR));
     }
-    let read = partition.read_nothing();
+    let read = partition.read_offsets();
     assert_eq!((read.high_watermark, read.log_start_offset), (1, 0));
     assert_eq!(produce(&partition).unwrap_err(), ErrorCode::KAFKA_STORAGE_ERROR);
     assert!(failed.borrow().is_some(), "the broker ends, and others lead");
@@ -98,13 +98,13 @@ fn unwritable_log_stops_process() {
     // Appends to the unlinked file still succeed, but other writes fail.
     let wait = produce(&partition).unwrap();
     assert_eq!(outcome(&wait), Some(ErrorCode::KAFKA_STORAGE_ERROR));
-    let why = failed.borrow().clone().expect("the disk is marked as failed");
-    assert!(why.contains("t-0"), "{why}");
+    let reason = failed.borrow().clone().expect("the disk is marked as failed");
+    assert!(reason.contains("t-0"), "{reason}");
 }
 
 /// Otherwise readers would be stuck at a bad sector that other replicas can serve.
 #[test]
-fn a_leader_that_cannot_read_hands_over_where_another_can_lead() {
+fn leader_resigns_after_read_failure_if_another_replica_can_lead() {
     let dir = tempfile::tempdir().unwrap();
     let faults = Arc::default();
     let (hosted, _) = flaky_partitions(dir.path(), &faults);
@@ -116,23 +116,23 @@ fn a_leader_that_cannot_read_hands_over_where_another_can_lead() {
         // Evict the idle partition's in-memory tail.
         hosted.clean_up(0, i64::MAX);
     }
-    let read = || partition.read_own(0, 1_000, -1).map(|bytes| bytes.len());
+    let read = || partition.read_local(0, 1_000, -1).map(|bytes| bytes.len());
     assert!(read().unwrap() > 0);
     let mut both = MetadataImage::clone(&alone);
     let other = BrokerRecord { broker_id: 2, broker_epoch: 1, ..BrokerRecord::default() };
     both.apply(&MetadataRecord::RegisterBroker(other)).unwrap();
-    assert!(hosted.withdrawals(&both).is_empty());
+    assert!(hosted.pending_resignations(&both).is_empty());
     faults.reads.store(true, Ordering::SeqCst);
     for (image, proposed) in [(&*alone, None), (&both, Some(vec![(2, -1)]))] {
         assert_eq!(read(), Err(ErrorCode::KAFKA_STORAGE_ERROR));
-        let withdrawal = hosted.withdrawals(image).pop();
-        assert_eq!(withdrawal.map(|of| of.proposal.isr), proposed);
+        let resignation = hosted.pending_resignations(image).pop();
+        assert_eq!(resignation.map(|pending| pending.proposal.isr), proposed);
     }
-    assert!(hosted.withdrawals(&both).is_empty(), "once for each time");
+    assert!(hosted.pending_resignations(&both).is_empty(), "once for each time");
 }
 
 #[test]
-fn leader_epochs_may_follow_each_other_faster_than_flushes() {
+fn handles_leader_epochs_changing_faster_than_flushes() {
     let dir = tempfile::tempdir().unwrap();
     let (hosted, failed) = flaky_partitions(dir.path(), &Arc::default());
     let id = Uuid([1; 16]);
@@ -213,17 +213,18 @@ fn full_or_failed_directory_affects_only_its_partitions() {
     for (kind, is_served) in [(ErrorKind::StorageFull, true), (ErrorKind::Other, false)] {
         let root = tempfile::tempdir().unwrap();
         let (hosted, image) = in_two_directories(root.path());
-        assert!(hosted.withdrawals(&image).is_empty());
+        assert!(hosted.pending_resignations(&image).is_empty());
         let partitions = [0, 1].map(|index| hosted.get("t", index).unwrap());
-        let refused = DiskError::new("write", root.path(), kind.into());
-        partitions[1].home().gate.refused(&refused);
+        let error = DiskError::new("write", root.path(), kind.into());
+        partitions[1].directory().gate.report_error(&error);
         assert_eq!(produce(&partitions[1]).unwrap_err(), ErrorCode::KAFKA_STORAGE_ERROR);
         produce(&partitions[0]).unwrap();
         hosted.close_failed();
         assert_eq!([0, 1].map(|index| hosted.get("t", index).is_ok()), [true, is_served]);
         assert!(!hosted.directories().are_offline());
-        let due = hosted.withdrawals(&image);
-        let due: Vec<_> = due.iter().map(|of| (of.partition, &*of.proposal.isr)).collect();
+        let due = hosted.pending_resignations(&image);
+        let due: Vec<_> =
+            due.iter().map(|pending| (pending.partition, &*pending.proposal.isr)).collect();
         assert_eq!(due, [(1, &[(2, -1)][..])]);
     }
 }
@@ -239,6 +240,6 @@ fn replica_on_full_disk_stays_if_isr_is_too_small() {
     image.apply(&MetadataRecord::Config { resource, key, value }).unwrap();
     hosted.apply(&Arc::new(image.clone()));
     let full = DiskError::new("write", root.path(), ErrorKind::StorageFull.into());
-    hosted.get("t", 1).unwrap().home().gate.refused(&full);
-    assert!(hosted.withdrawals(&image).is_empty());
+    hosted.get("t", 1).unwrap().directory().gate.report_error(&full);
+    assert!(hosted.pending_resignations(&image).is_empty());
 }

@@ -31,16 +31,16 @@ fn out_of_sync_replica_reports_lost_log_before_recreating() {
     let dir = tempfile::tempdir().unwrap();
     let (hosted, image) = removed_out_of_sync(dir.path());
     hosted.apply(&image);
-    let due = hosted.withdrawals(&image);
-    assert_eq!(due.iter().map(|of| &*of.proposal.isr).collect::<Vec<_>>(), [[(2, -1)]]);
+    let due = hosted.pending_resignations(&image);
+    assert_eq!(due.iter().map(|pending| &*pending.proposal.isr).collect::<Vec<_>>(), [[(2, -1)]]);
     assert_eq!(hosted.get("t", 0).unwrap_err(), ErrorCode::KAFKA_STORAGE_ERROR);
 
-    let noted =
+    let emptied =
         PartitionChange { emptied_replicas: Some(vec![NODE]), ..PartitionChange::of(TOPIC, 0) };
-    let noted = changed(&image, noted);
-    hosted.apply(&noted);
-    assert_eq!(hosted.get("t", 0).unwrap().read_nothing().log_start_offset, 0);
-    assert!(hosted.withdrawals(&noted).is_empty());
+    let emptied = changed(&image, emptied);
+    hosted.apply(&emptied);
+    assert_eq!(hosted.get("t", 0).unwrap().read_offsets().log_start_offset, 0);
+    assert!(hosted.pending_resignations(&emptied).is_empty());
 }
 
 /// Older controllers reject the withdrawal, or accept it without recording it.
@@ -54,12 +54,12 @@ fn recreates_lost_log_without_metadata_confirmation() {
         hosted.apply(&image);
         for _ in 0..attempts {
             hosted.reopen();
-            let due = hosted.withdrawals(&image);
+            let due = hosted.pending_resignations(&image);
             assert_eq!((due.len(), hosted.get("t", 0).is_ok()), (1, false), "{outcome:?}");
-            hosted.withdrawn(&due[0], &outcome);
+            hosted.on_resignation_outcome(&due[0], &outcome);
         }
         hosted.reopen();
-        assert_eq!(hosted.get("t", 0).unwrap().read_nothing().log_start_offset, 0);
-        assert!(hosted.withdrawals(&image).is_empty());
+        assert_eq!(hosted.get("t", 0).unwrap().read_offsets().log_start_offset, 0);
+        assert!(hosted.pending_resignations(&image).is_empty());
     }
 }

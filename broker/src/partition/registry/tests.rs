@@ -8,7 +8,7 @@ use storage::{Disk, FlushTarget, Flusher, LogConfig, LogDir, OsDisk};
 use super::super::hosted::Produce;
 use super::*;
 use crate::clock::SystemClock;
-use crate::partition::{Directory, LogDirGate, Notes};
+use crate::partition::{Directory, LogDirGate, PlacementFile};
 
 pub(in crate::partition) const NODE: i32 = 1;
 
@@ -18,10 +18,10 @@ pub(super) fn partitions(dir: &Path) -> Partitions {
 }
 
 fn with_gate(dir: &Path, gate: Arc<LogDirGate>) -> Partitions {
-    parts_of(dir, Arc::new(OsDisk), gate)
+    with_disk(dir, Arc::new(OsDisk), gate)
 }
 
-pub(super) fn parts_of(dir: &Path, disk: Arc<dyn Disk>, gate: Arc<LogDirGate>) -> Partitions {
+pub(super) fn with_disk(dir: &Path, disk: Arc<dyn Disk>, gate: Arc<LogDirGate>) -> Partitions {
     configured(dir, disk, gate, &BTreeMap::new())
 }
 
@@ -34,7 +34,7 @@ pub(in crate::partition) fn configured(
     let flusher = Arc::new(Flusher::start(Box::new(|_| {})).unwrap());
     Partitions::new(
         NODE,
-        Directories::new(directory_of(dir, disk, (flusher, gate)), Vec::new(), Vec::new(), None),
+        Directories::new(open_directory(dir, disk, (flusher, gate)), Vec::new(), Vec::new(), None),
         Arc::new(Configs::new(NODE, properties).unwrap()),
         Arc::new(SystemClock::new()),
         Arc::new(Metrics::new()),
@@ -44,29 +44,30 @@ pub(in crate::partition) fn configured(
 /// The log directories `a` and `b`, as they are after a kill.
 pub(in crate::partition) fn with_two_directories(
     root: &Path,
-    notes_disk: Arc<dyn Disk>,
+    placement_disk: Arc<dyn Disk>,
 ) -> Partitions {
     let gate = LogDirGate::new(Arc::new(watch::Sender::new(None)));
-    let gates = [Arc::clone(&gate), gate.beside()];
+    let gates = [Arc::clone(&gate), gate.sibling()];
     let [first, second] = [("a", 10), ("b", 11)].map(|(name, id)| {
         let flusher = Arc::new(Flusher::start(Box::new(|_| {})).unwrap());
         let disks = (flusher, Arc::clone(&gates[usize::from(id - 10_u8)]));
-        let directory = directory_of(&root.join(name), Arc::new(OsDisk), disks);
+        let directory = open_directory(&root.join(name), Arc::new(OsDisk), disks);
         Directory { id: Uuid([id; 16]), ..directory }
     });
     let dir = root.join("a");
-    let notes = Notes::read(&notes_disk, &dir).unwrap();
-    let notes = notes.unwrap_or_else(|| Notes::new(&notes_disk, &dir));
+    let placement_file = PlacementFile::read(&placement_disk, &dir).unwrap();
+    let placement_file =
+        placement_file.unwrap_or_else(|| PlacementFile::new(&placement_disk, &dir));
     Partitions::new(
         NODE,
-        Directories::new(first, vec![second], Vec::new(), Some(notes)),
+        Directories::new(first, vec![second], Vec::new(), Some(placement_file)),
         Arc::new(Configs::new(NODE, &BTreeMap::new()).unwrap()),
         Arc::new(SystemClock::new()),
         Arc::new(Metrics::new()),
     )
 }
 
-fn directory_of(
+fn open_directory(
     dir: &Path,
     disk: Arc<dyn Disk>,
     disks: (Arc<Flusher>, Arc<LogDirGate>),
@@ -140,10 +141,10 @@ fn topic_recreated_between_images_keeps_new_log() {
 
     hosted.apply(&image(new, &[NODE]));
     assert_eq!(names(dir.path()), ["t-0"], "nothing is left of the old one");
-    let refused = before.append(None, Produce::default(), None, 0);
-    assert!(refused.is_err(), "{refused:?}");
+    let rejected = before.append(None, Produce::default(), None, 0);
+    assert!(rejected.is_err(), "{rejected:?}");
     let after = hosted.get("t", 0).unwrap();
-    assert_eq!((after.topic_id, after.read_nothing().high_watermark), (new, 0));
+    assert_eq!((after.topic_id, after.read_offsets().high_watermark), (new, 0));
     append(&after, "new");
     FlushTarget::flush(&*after).unwrap();
     drop((before, after, hosted));
@@ -172,20 +173,20 @@ fn sets_aside_topic_deleted_during_downtime_under_its_id() {
     for id in ids {
         let hosted = partitions(dir.path());
         let image = image(id, &[NODE]);
-        hosted.put_strays_aside(&image).unwrap();
+        hosted.rename_stray_logs(&image).unwrap();
         hosted.apply(&image);
         append(&hosted.get("t", 0).unwrap(), "x");
     }
-    let mut want = vec!["t-0".to_owned()];
-    want.extend(ids[..2].iter().map(|id| format!("t-0.{id}-stray")));
-    want.sort();
-    assert_eq!(names(dir.path()), want);
+    let mut expected = vec!["t-0".to_owned()];
+    expected.extend(ids[..2].iter().map(|id| format!("t-0.{id}-stray")));
+    expected.sort();
+    assert_eq!(names(dir.path()), expected);
 }
 
 /// Simulation seed 3000235 (everything): after a failed checkpoint sync, a partition stayed offline
 /// while the process kept running.
 #[test]
-fn a_write_that_fails_while_a_log_is_opened_ends_the_process() {
+fn write_failure_while_opening_log_stops_process() {
     let dir = tempfile::tempdir().unwrap();
     let before = LogDir::open(Arc::new(OsDisk), dir.path()).unwrap();
     before.write_checkpoints([(("t".into(), 0), 7, 0)]).unwrap();
@@ -198,8 +199,8 @@ fn a_write_that_fails_while_a_log_is_opened_ends_the_process() {
     std::fs::create_dir(&checkpoint).unwrap();
     hosted.apply(&image(Uuid([1; 16]), &[NODE]));
     assert_eq!(hosted.get("t", 0).unwrap_err(), ErrorCode::KAFKA_STORAGE_ERROR);
-    let why = failed.borrow().clone().expect("the disk is marked as failed");
-    assert!(why.contains("recovery-point-offset-checkpoint"), "{why}");
+    let reason = failed.borrow().clone().expect("the disk is marked as failed");
+    assert!(reason.contains("recovery-point-offset-checkpoint"), "{reason}");
 }
 
 #[test]
@@ -216,7 +217,7 @@ fn unreadable_log_takes_only_its_partition_offline() {
 /// A checkpoint entry without a directory would make every new replica report a lost log.
 #[test]
 fn topic_recreated_after_kill_is_not_reported_lost() {
-    let nobody = Arc::new(MetadataImage::default());
+    let empty = Arc::new(MetadataImage::default());
     let (old, new) = (image(Uuid([1; 16]), &[NODE, 2]), image(Uuid([2; 16]), &[NODE, 2]));
     for deleted_while_down in [false, true] {
         let dir = tempfile::tempdir().unwrap();
@@ -227,17 +228,17 @@ fn topic_recreated_after_kill_is_not_reported_lost() {
         FlushTarget::flush(&*partition).unwrap();
         hosted.checkpoint().unwrap();
         if !deleted_while_down {
-            hosted.apply(&nobody);
+            hosted.apply(&empty);
         }
         drop((partition, hosted));
         let hosted = partitions(dir.path());
-        hosted.put_strays_aside(&new).unwrap();
+        hosted.rename_stray_logs(&new).unwrap();
         // Kill the broker again before it creates the new log.
         drop(hosted);
         let hosted = partitions(dir.path());
-        hosted.put_strays_aside(&new).unwrap();
+        hosted.rename_stray_logs(&new).unwrap();
         hosted.apply(&new);
-        assert_eq!(hosted.get("t", 0).unwrap().read_nothing().log_start_offset, 0);
+        assert_eq!(hosted.get("t", 0).unwrap().read_offsets().log_start_offset, 0);
     }
 }
 
@@ -255,7 +256,7 @@ fn drops_stale_checkpoint_entries_at_startup() {
         (&Arc::new(MetadataImage::default()), Ok(0)),
     ] {
         let hosted = partitions(dir.path());
-        hosted.put_strays_aside(first).unwrap();
+        hosted.rename_stray_logs(first).unwrap();
         hosted.apply(first);
         hosted.apply(&image);
         assert_eq!(hosted.get("t", 0).map(|partition| partition.start_offset()), expected);
@@ -277,6 +278,6 @@ fn empty_response_includes_last_stable_offset() {
     let batch = Batch::parse(&builder.build().unwrap()).unwrap();
     let _ = partition.inner.lock().replica.append(&batch, None, 0).unwrap();
     FlushTarget::flush(&*partition).unwrap();
-    let read = partition.read_nothing();
+    let read = partition.read_offsets();
     assert_eq!((read.high_watermark, read.last_stable_offset, read.log_start_offset), (2, 1, 0));
 }

@@ -11,14 +11,14 @@ use crate::partition::Partition;
 #[derive(Debug, Clone)]
 pub(crate) enum Slot {
     /// It is not on this broker.
-    Elsewhere,
+    NotHosted,
     Online(Arc<Partition>),
     /// Its log could not be opened. The cause is logged.
     Offline,
     /// Opening ran out of disk space or descriptors, and will be retried.
-    NoRoom,
+    NoSpace,
     /// Its log was here and is gone. An empty one takes its place once the controller knows: see
-    /// [`crate::partition::withdrawals`].
+    /// [`crate::partition::resignations`].
     Lost,
 }
 
@@ -38,20 +38,20 @@ impl HostedTopic {
     pub(crate) fn partition(&self, index: i32) -> Result<&Arc<Partition>, ErrorCode> {
         match usize::try_from(index).ok().and_then(|index| self.slots.get(index)) {
             Some(Slot::Online(partition)) => Ok(partition),
-            Some(Slot::Offline | Slot::NoRoom | Slot::Lost) => Err(ErrorCode::KAFKA_STORAGE_ERROR),
-            Some(Slot::Elsewhere) => Err(ErrorCode::NOT_LEADER_OR_FOLLOWER),
+            Some(Slot::Offline | Slot::NoSpace | Slot::Lost) => Err(ErrorCode::KAFKA_STORAGE_ERROR),
+            Some(Slot::NotHosted) => Err(ErrorCode::NOT_LEADER_OR_FOLLOWER),
             None => Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
         }
     }
 
     /// Returns whether any partition may be opened later without a metadata change.
     fn may_open(&self) -> bool {
-        self.slots.iter().any(|slot| matches!(slot, Slot::NoRoom | Slot::Lost))
+        self.slots.iter().any(|slot| matches!(slot, Slot::NoSpace | Slot::Lost))
     }
 
     /// How many partitions should be served and are not.
     fn offline(&self) -> usize {
-        self.slots.iter().filter(|slot| !matches!(slot, Slot::Online(_) | Slot::Elsewhere)).count()
+        self.slots.iter().filter(|slot| !matches!(slot, Slot::Online(_) | Slot::NotHosted)).count()
     }
 
     pub(crate) fn online(&self) -> impl Iterator<Item = &Arc<Partition>> {

@@ -7,19 +7,19 @@ use bytes::Bytes;
 use protocol::ErrorCode;
 use protocol::records::{Batch, LeanRecords, batches};
 
-use super::{invalid, records, refuse};
-use crate::partition::hosted::Refusal;
+use super::{invalid, records, reject};
+use crate::partition::hosted::ProduceError;
 use crate::partition::settings::TopicSettings;
 
 /// Validates one partition's batches, of which there must be at least one.
 pub(in crate::partition) fn imported(
     records: Option<&Bytes>,
     settings: &TopicSettings,
-) -> Result<Vec<Batch>, Refusal> {
+) -> Result<Vec<Batch>, ProduceError> {
     let records = records.cloned().unwrap_or_default();
     let size = records.len();
     let parsed: Result<Vec<Batch>, _> = batches(records).collect();
-    let parsed = parsed.map_err(|e| refuse(ErrorCode::CORRUPT_MESSAGE, e))?;
+    let parsed = parsed.map_err(|e| reject(ErrorCode::CORRUPT_MESSAGE, e))?;
     if parsed.is_empty() || parsed.iter().map(|batch| batch.bytes().len()).sum::<usize>() != size {
         return Err(invalid("an import must consist of one or more complete batches"));
     }
@@ -27,16 +27,16 @@ pub(in crate::partition) fn imported(
     Ok(parsed)
 }
 
-fn check(batch: &Batch, settings: &TopicSettings) -> Result<(), Refusal> {
+fn check(batch: &Batch, settings: &TopicSettings) -> Result<(), ProduceError> {
     let header = batch.header();
-    batch.verify_crc().map_err(|e| refuse(ErrorCode::CORRUPT_MESSAGE, e))?;
+    batch.verify_crc().map_err(|e| reject(ErrorCode::CORRUPT_MESSAGE, e))?;
     if !header.is_importable() {
         return Err(invalid("an imported batch cannot have a producer, marker or delete horizon"));
     }
     let body = records::body(batch, settings)?;
     let mut previous = -1;
     for record in LeanRecords::new(header, &body) {
-        let record = record.map_err(|e| refuse(ErrorCode::INVALID_RECORD, e))?;
+        let record = record.map_err(|e| reject(ErrorCode::INVALID_RECORD, e))?;
         if record.offset_delta <= previous || record.offset_delta > header.last_offset_delta {
             return Err(invalid("record offsets must increase and stay within their batch"));
         }

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use protocol::ErrorCode;
 use protocol::records::{Batch, BatchBuilder, Compression, RecordsError, TimestampType};
 
-use super::hosted::{Produce, Refusal};
+use super::hosted::{Produce, ProduceError};
 use super::settings::TopicSettings;
 
 pub(super) use imported::imported;
@@ -26,22 +26,22 @@ pub(super) fn produced(
     settings: &TopicSettings,
     produce: Produce,
     now_ms: i64,
-) -> Result<Batch, Refusal> {
+) -> Result<Batch, ProduceError> {
     let batch = one_batch(records)?;
     let header = *batch.header();
-    let codec = header.compression().map_err(|e| refuse(ErrorCode::INVALID_RECORD, e))?;
+    let codec = header.compression().map_err(|e| reject(ErrorCode::INVALID_RECORD, e))?;
     if codec == Compression::Zstd && produce.version < ZSTD_PRODUCE_VERSION {
         let message = "Produce requests before version 7 cannot carry zstd";
-        return Err(refuse(ErrorCode::UNSUPPORTED_COMPRESSION_TYPE, message));
+        return Err(reject(ErrorCode::UNSUPPORTED_COMPRESSION_TYPE, message));
     }
     check_size(&batch, settings)?;
-    batch.verify_crc().map_err(|e| refuse(ErrorCode::CORRUPT_MESSAGE, e))?;
+    batch.verify_crc().map_err(|e| reject(ErrorCode::CORRUPT_MESSAGE, e))?;
     if header.is_control() {
         return Err(invalid("clients may not write control batches"));
     }
     if header.is_transactional() && !produce.is_transactional {
         let message = "a batch of a transaction in a request without a transactional id";
-        return Err(refuse(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED, message));
+        return Err(reject(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED, message));
     }
     if header.is_transactional() && !header.has_producer() {
         return Err(invalid("a batch of a transaction without a producer id"));
@@ -54,51 +54,51 @@ pub(super) fn produced(
     }
     let create_time = settings.timestamp_type == TimestampType::CreateTime;
     if create_time {
-        records::check_newest(header.max_timestamp, settings, now_ms)?;
+        records::check_max_timestamp(header.max_timestamp, settings, now_ms)?;
     }
-    let recompress = settings.compression.filter(|wanted| *wanted != codec);
-    let look_inside = codec == Compression::None
+    let target_codec = settings.compression.filter(|requested| *requested != codec);
+    let check_records = codec == Compression::None
         || settings.compacted
-        || recompress.is_some()
+        || target_codec.is_some()
         || settings.timestamp_before_max_ms < i64::MAX
         || settings.check_compressed
         || header.max_timestamp < header.base_timestamp;
-    if !look_inside {
+    if !check_records {
         return Ok(batch);
     }
-    let newest = records::check(&batch, settings, now_ms)?;
-    match recompress {
+    let max_timestamp = records::check(&batch, settings, now_ms)?;
+    match target_codec {
         Some(codec) => {
-            let batch = compress_anew(&batch, codec, settings.compression_level)?;
+            let batch = recompress(&batch, codec, settings.compression_level)?;
             check_size(&batch, settings)?;
             Ok(batch)
         }
         // Retention and timestamp lookups rely on the header.
-        None if create_time && newest != header.max_timestamp => {
-            Ok(batch.with_max_timestamp(newest))
+        None if create_time && max_timestamp != header.max_timestamp => {
+            Ok(batch.with_max_timestamp(max_timestamp))
         }
         None => Ok(batch),
     }
 }
 
 /// Checks `max.message.bytes`, which applies both as sent and as stored.
-fn check_size(batch: &Batch, settings: &TopicSettings) -> Result<(), Refusal> {
+fn check_size(batch: &Batch, settings: &TopicSettings) -> Result<(), ProduceError> {
     let (size, max) = (batch.bytes().len(), settings.max_message_bytes);
     if size <= max {
         return Ok(());
     }
     let message = format!("a batch of {size} bytes is above max.message.bytes ({max})");
-    Err(refuse(ErrorCode::MESSAGE_TOO_LARGE, message))
+    Err(reject(ErrorCode::MESSAGE_TOO_LARGE, message))
 }
 
-fn one_batch(records: Option<&Bytes>) -> Result<Batch, Refusal> {
+fn one_batch(records: Option<&Bytes>) -> Result<Batch, ProduceError> {
     let records = records.filter(|r| !r.is_empty());
     let Some(records) = records else {
         return Err(invalid("a produce request must have exactly one record batch per partition"));
     };
     let batch = Batch::parse(records).map_err(|e| match e {
-        RecordsError::Magic(_) => refuse(ErrorCode::INVALID_RECORD, e),
-        e => refuse(ErrorCode::CORRUPT_MESSAGE, e),
+        RecordsError::Magic(_) => reject(ErrorCode::INVALID_RECORD, e),
+        e => reject(ErrorCode::CORRUPT_MESSAGE, e),
     })?;
     if batch.bytes().len() != records.len() {
         return Err(invalid("a produce request must have exactly one record batch per partition"));
@@ -108,8 +108,12 @@ fn one_batch(records: Option<&Bytes>) -> Result<Batch, Refusal> {
 
 /// Recompresses a batch whose codec differs from `compression.type`. Decodes and copies every
 /// record.
-fn compress_anew(batch: &Batch, codec: Compression, level: Option<i32>) -> Result<Batch, Refusal> {
-    let failed = |e: RecordsError| refuse(ErrorCode::CORRUPT_MESSAGE, e);
+fn recompress(
+    batch: &Batch,
+    codec: Compression,
+    level: Option<i32>,
+) -> Result<Batch, ProduceError> {
+    let failed = |e: RecordsError| reject(ErrorCode::CORRUPT_MESSAGE, e);
     let header = batch.header();
     let mut builder = BatchBuilder::new(codec);
     builder.set_compression_level(level);
@@ -124,12 +128,12 @@ fn compress_anew(batch: &Batch, codec: Compression, level: Option<i32>) -> Resul
     builder.build().and_then(|bytes| Batch::parse(&bytes)).map_err(failed)
 }
 
-fn invalid(message: &str) -> Refusal {
-    refuse(ErrorCode::INVALID_RECORD, message)
+fn invalid(message: &str) -> ProduceError {
+    reject(ErrorCode::INVALID_RECORD, message)
 }
 
-pub(super) fn refuse(code: ErrorCode, message: impl ToString) -> Refusal {
-    Refusal { code, message: Some(message.to_string()), ..Refusal::of(code) }
+pub(super) fn reject(code: ErrorCode, message: impl ToString) -> ProduceError {
+    ProduceError { code, message: Some(message.to_string()), ..ProduceError::new(code) }
 }
 
 #[cfg(test)]

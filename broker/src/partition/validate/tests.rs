@@ -11,7 +11,7 @@ fn batch(codec: Compression, key: Option<&[u8]>, timestamp: i64) -> Bytes {
 }
 
 /// Overwrites the header's max timestamp, as buggy producers do.
-fn with_newest(batch: &Bytes, timestamp: i64) -> Bytes {
+fn with_max_timestamp(batch: &Bytes, timestamp: i64) -> Bytes {
     Batch::parse(batch).unwrap().with_max_timestamp(timestamp).bytes().clone()
 }
 
@@ -20,7 +20,7 @@ fn version(version: i16) -> Produce {
 }
 
 fn check(records: &Bytes, settings: &TopicSettings) -> Result<Batch, ErrorCode> {
-    produced(Some(records), settings, version(13), NOW).map_err(|refusal| refusal.code)
+    produced(Some(records), settings, version(13), NOW).map_err(|error| error.code)
 }
 
 #[test]
@@ -70,9 +70,9 @@ fn rejects_oversized_future_and_keyless_records() {
     check(&future, &append).unwrap();
 
     let compacted = TopicSettings { compacted: true, ..Default::default() };
-    let refusal = produced(Some(&bytes), &compacted, version(13), NOW).unwrap_err();
-    assert_eq!(refusal.code, ErrorCode::INVALID_RECORD);
-    assert_eq!(refusal.record_errors.len(), 3);
+    let error = produced(Some(&bytes), &compacted, version(13), NOW).unwrap_err();
+    assert_eq!(error.code, ErrorCode::INVALID_RECORD);
+    assert_eq!(error.record_errors.len(), 3);
     check(&batch(Compression::Gzip, Some(b"k"), NOW), &compacted).unwrap();
 
     let old = TopicSettings { timestamp_before_max_ms: 1_000, ..Default::default() };
@@ -83,12 +83,12 @@ fn rejects_oversized_future_and_keyless_records() {
 #[test]
 fn rejects_zstd_from_old_producers() {
     let bytes = batch(Compression::Zstd, None, NOW);
-    let refusal = produced(Some(&bytes), &TopicSettings::default(), version(6), NOW).unwrap_err();
-    assert_eq!(refusal.code, ErrorCode::UNSUPPORTED_COMPRESSION_TYPE);
+    let error = produced(Some(&bytes), &TopicSettings::default(), version(6), NOW).unwrap_err();
+    assert_eq!(error.code, ErrorCode::UNSUPPORTED_COMPRESSION_TYPE);
 }
 
 #[test]
-fn the_topics_codec_wins() {
+fn recompresses_to_topic_codec() {
     let bytes = batch(Compression::None, Some(b"k"), NOW);
     let settings = TopicSettings { compression: Some(Compression::Zstd), ..Default::default() };
     let out = check(&bytes, &settings).unwrap();
@@ -125,19 +125,19 @@ fn derives_max_timestamp_from_records() {
     let settings = TopicSettings { check_compressed: false, ..TopicSettings::default() };
     for codec in [Compression::None, Compression::Lz4] {
         let right = batch(codec, None, NOW);
-        let wrong = with_newest(&right, -1);
+        let wrong = with_max_timestamp(&right, -1);
         assert_eq!(check(&wrong, &settings).unwrap().bytes(), &right, "{codec:?}");
     }
     // An uncompressed batch's header is always verified. A plausible compressed one is verified
     // only in strict mode.
-    let late = with_newest(&batch(Compression::None, None, NOW), NOW + 60_000);
+    let late = with_max_timestamp(&batch(Compression::None, None, NOW), NOW + 60_000);
     assert_eq!(check(&late, &settings).unwrap().header().max_timestamp, NOW);
-    let late = with_newest(&batch(Compression::Zstd, None, NOW), NOW + 60_000);
+    let late = with_max_timestamp(&batch(Compression::Zstd, None, NOW), NOW + 60_000);
     assert_eq!(check(&late, &settings).unwrap().header().max_timestamp, NOW + 60_000);
     let strict = TopicSettings { check_compressed: true, ..settings };
     assert_eq!(check(&late, &strict).unwrap().header().max_timestamp, NOW);
     // A future timestamp is detected even if the header hides it.
-    let future = with_newest(&batch(Compression::None, None, NOW + 3_600_001), NOW);
+    let future = with_max_timestamp(&batch(Compression::None, None, NOW + 3_600_001), NOW);
     assert_eq!(check(&future, &strict).unwrap_err(), ErrorCode::INVALID_TIMESTAMP);
 }
 

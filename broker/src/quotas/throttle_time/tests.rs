@@ -16,10 +16,10 @@ fn field_positions_match_schemas() {
         let schema: String = lines.flat_map(str::split_whitespace).collect();
         let fields = schema.split_once(r#""fields":["#).map_or("", |(_, fields)| fields);
         let found = fields.split_once(r#"{"name":"ThrottleTimeMs""#);
-        match (place(key), found) {
-            (Place::Nowhere, None) => {}
-            (Place::Later(_), Some((before, _))) => assert!(!before.is_empty(), "{key:?}"),
-            (Place::First(since), Some(("", after))) => {
+        match (field_position(key), found) {
+            (FieldPosition::Absent, None) => {}
+            (FieldPosition::Later(_), Some((before, _))) => assert!(!before.is_empty(), "{key:?}"),
+            (FieldPosition::First(since), Some(("", after))) => {
                 let (_, versions) = after.split_once(r#""versions":""#).unwrap();
                 let stated: i16 = versions.split_once('+').unwrap().0.parse().unwrap();
                 let oldest = *key.versions().start();
@@ -40,7 +40,7 @@ fn written<R: Request>() -> impl Iterator<Item = (i16, R::Response)> {
 }
 
 #[test]
-fn the_throttle_time_is_written_and_nothing_else_changes() {
+fn writes_only_throttle_time() {
     for (_, response) in written::<ProduceRequest>() {
         assert_eq!(response, ProduceResponse { throttle_time_ms: 77, ..Default::default() });
     }

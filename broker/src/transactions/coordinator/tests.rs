@@ -1,7 +1,7 @@
 //! Coordinator tests with a fake log and fake nodes.
 
-mod endings;
-mod leaderships;
+mod completion;
+mod leader_changes;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -34,10 +34,10 @@ struct TestNodes {
     /// The requests sent, with their destinations.
     sent: Mutex<Vec<(i32, WriteTxnMarkersRequest)>>,
     /// Errors for the next requests, popped from the end. Later requests succeed.
-    refusals: Mutex<Vec<ErrorCode>>,
+    errors: Mutex<Vec<ErrorCode>>,
 }
 
-impl Others for Arc<TestNodes> {
+impl CoordinatorClient for Arc<TestNodes> {
     fn producer_id(&self) -> BoxFuture<'_, Result<i64, ErrorCode>> {
         Box::pin(async { Ok(self.producer_ids.fetch_add(1, Ordering::Relaxed)) })
     }
@@ -47,7 +47,7 @@ impl Others for Arc<TestNodes> {
         leader: i32,
         request: WriteTxnMarkersRequest,
     ) -> BoxFuture<'_, Option<WriteTxnMarkersResponse>> {
-        let error_code = self.refusals.lock().pop().unwrap_or(ErrorCode::NONE).0;
+        let error_code = self.errors.lock().pop().unwrap_or(ErrorCode::NONE).0;
         let partition =
             |partition_index| WritableTxnMarkerPartitionResult { partition_index, error_code };
         let markers = request.markers.iter().map(|marker| WritableTxnMarkerResult {
@@ -61,13 +61,13 @@ impl Others for Arc<TestNodes> {
                 })
                 .collect(),
         });
-        let answer = WriteTxnMarkersResponse { markers: markers.collect() };
+        let response = WriteTxnMarkersResponse { markers: markers.collect() };
         self.sent.lock().push((leader, request));
-        Box::pin(async { Some(answer) })
+        Box::pin(async { Some(response) })
     }
 }
 
-struct World {
+struct Fixture {
     log: Arc<TestLog>,
     nodes: Arc<TestNodes>,
     image: MetadataImage,
@@ -75,7 +75,7 @@ struct World {
     coordinator: TransactionCoordinator,
 }
 
-impl World {
+impl Fixture {
     /// This broker leads the only partition of `__transaction_state` and partition 0 of topic `t`,
     /// the other one partition 1.
     fn start(log: &Arc<TestLog>, properties: &[(&str, &str)]) -> Self {
@@ -135,8 +135,8 @@ impl World {
 
     /// Initializes a producer, retrying on retriable errors.
     async fn init(&self, id: &'static str) -> Result<Producer, ErrorCode> {
-        let ask = Initialize { timeout_ms: Some(60_000), expected: None };
-        patiently(async || self.coordinator.init_producer_id(&id.into(), ask).await).await
+        let request = Initialize { timeout_ms: Some(60_000), expected: None };
+        with_retry(async || self.coordinator.init_producer_id(&id.into(), request).await).await
     }
 
     async fn add(&self, id: &'static str, producer: Producer, partitions: &[i32]) -> ErrorCode {
@@ -145,7 +145,7 @@ impl World {
         let (id, version) = (Str::from(id), TransactionVersion::V2);
         let add =
             async || self.coordinator.add_partitions(&id, producer, &partitions, version).await;
-        patiently(add).await.err().unwrap_or(ErrorCode::NONE)
+        with_retry(add).await.err().unwrap_or(ErrorCode::NONE)
     }
 
     async fn commit(&self, id: &'static str, producer: Producer) -> ErrorCode {
@@ -154,7 +154,7 @@ impl World {
     }
 
     /// Waits until a transactional id is in this state.
-    async fn reaches(&self, id: &'static str, state: &str) {
+    async fn wait_for_state(&self, id: &'static str, state: &str) {
         let reached = async {
             while self.coordinator.describe(&id.into()).transaction_state != state {
                 tokio::task::yield_now().await;
@@ -181,20 +181,18 @@ fn level(level: i16) -> MetadataRecord {
     MetadataRecord::FeatureLevel { name: "transaction.version".into(), level }
 }
 
-async fn patiently<T>(ask: impl AsyncFn() -> Result<T, ErrorCode>) -> Result<T, ErrorCode> {
-    let answered = async {
+async fn with_retry<T>(request: impl AsyncFn() -> Result<T, ErrorCode>) -> Result<T, ErrorCode> {
+    let retried = async {
         loop {
-            match ask().await {
+            match request().await {
                 Err(
                     ErrorCode::COORDINATOR_LOAD_IN_PROGRESS | ErrorCode::CONCURRENT_TRANSACTIONS,
                 ) => {
                     tokio::task::yield_now().await;
                 }
-                answer => return answer,
+                response => return response,
             }
         }
     };
-    tokio::time::timeout(TIMEOUT, answered)
-        .await
-        .expect("the request must complete without retries")
+    tokio::time::timeout(TIMEOUT, retried).await.expect("the request must complete without retries")
 }

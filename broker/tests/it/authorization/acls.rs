@@ -7,12 +7,12 @@ use security::acl::Operation::{Alter, Read, Write};
 use security::acl::ResourceType::{Cluster, Topic};
 use security::acl::{Acl, AclFilter, CLUSTER, PatternFilter, Permission};
 
-use super::{admin, allow, restrict, start, within_a_minute};
+use super::{admin, allow, restrict, start, with_timeout};
 use crate::support::TestBroker;
 
 #[tokio::test]
 async fn filters_select_acls_to_describe_and_delete() {
-    within_a_minute(async {
+    with_timeout(async {
         let broker = start().await;
         let admin = admin(broker.port());
         let of_bob = Acl::allow(&Principal::user("bob"), Read, Topic, "other");
@@ -51,7 +51,7 @@ async fn filters_select_acls_to_describe_and_delete() {
 
 #[tokio::test]
 async fn acl_change_applies_to_open_connections() {
-    within_a_minute(async {
+    with_timeout(async {
         let mut broker = start().await;
         restrict(&mut broker, &[allow(Alter, Cluster, CLUSTER), allow(Write, Topic, "*")]).await;
         let (admin, mut conn) = (admin(broker.port()), broker.connect().await);
@@ -70,8 +70,8 @@ async fn acl_change_applies_to_open_connections() {
 }
 
 #[tokio::test]
-async fn without_an_authorizer_there_are_no_acls() {
-    within_a_minute(async {
+async fn acl_apis_require_an_authorizer() {
+    with_timeout(async {
         let broker = TestBroker::start(&[]).await;
         let admin = admin(broker.port());
         let errors = [

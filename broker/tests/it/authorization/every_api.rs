@@ -7,8 +7,8 @@ use protocol::messages::{ApiVersionsRequest, MetadataRequest};
 use protocol::{ApiKey, ErrorCode, Request, Uuid};
 use security::acl::{CLUSTER, Operation, ResourceType};
 
-use super::requests::{about_resources, about_the_cluster};
-use super::{allow, restrict, start, within_a_minute};
+use super::requests::{check_cluster_apis, check_resource_apis};
+use super::{allow, restrict, start, with_timeout};
 use crate::support::{Conn, TestBroker};
 
 /// APIs that need no permission or that filter their response.
@@ -22,7 +22,7 @@ const NEVER_REJECTED: &[ApiKey] = &[
 ];
 
 /// APIs that reject anonymous clients regardless of ACLs.
-const NEED_A_LOGIN: &[ApiKey] = &[
+const NEED_AUTHENTICATION: &[ApiKey] = &[
     ApiKey::CreateDelegationToken,
     ApiKey::RenewDelegationToken,
     ApiKey::ExpireDelegationToken,
@@ -37,27 +37,27 @@ const DENIALS: [ErrorCode; 4] = [
 ];
 
 /// Sends requests and expects either all or none to be denied.
-pub(super) struct Survey {
+pub(super) struct ApiChecker {
     conn: Conn,
     is_denied: bool,
-    asked: BTreeSet<i16>,
+    checked: BTreeSet<i16>,
 }
 
-impl Survey {
-    async fn of(broker: &TestBroker, is_denied: bool) -> Self {
-        Self { conn: broker.connect().await, is_denied, asked: BTreeSet::new() }
+impl ApiChecker {
+    async fn new(broker: &TestBroker, is_denied: bool) -> Self {
+        Self { conn: broker.connect().await, is_denied, checked: BTreeSet::new() }
     }
 
-    pub(super) async fn ask<R: Request>(&mut self, request: impl Fn(i16) -> R) {
-        self.ask_in(R::VERSIONS, request).await;
+    pub(super) async fn check<R: Request>(&mut self, request: impl Fn(i16) -> R) {
+        self.check_version(R::VERSIONS, request).await;
     }
 
-    pub(super) async fn ask_in<R: Request>(
+    pub(super) async fn check_version<R: Request>(
         &mut self,
         versions: RangeInclusive<i16>,
         request: impl Fn(i16) -> R,
     ) {
-        self.asked.insert(R::KEY.into());
+        self.checked.insert(R::KEY.into());
         for version in versions {
             let response = format!("{:?}", self.conn.call(&request(version), version).await);
             let has = |code: &ErrorCode| {
@@ -78,16 +78,18 @@ pub(super) async fn topic_id(broker: &TestBroker, name: &str) -> Uuid {
 
 #[tokio::test]
 async fn every_api_rejects_unauthorized_client() {
-    within_a_minute(async {
+    with_timeout(async {
         let mut broker = start().await;
         let id = topic_id(&broker, "hidden").await;
         restrict(&mut broker, &[]).await;
-        let mut survey = Survey::of(&broker, true).await;
-        about_resources(&mut survey, "hidden", id).await;
-        about_the_cluster(&mut survey).await;
-        survey.asked.extend(NEVER_REJECTED.iter().chain(NEED_A_LOGIN).map(|key| i16::from(*key)));
-        for api in survey.conn.call(&ApiVersionsRequest::default(), 0).await.api_keys {
-            assert!(survey.asked.contains(&api.api_key), "API {} was not asked", api.api_key);
+        let mut checker = ApiChecker::new(&broker, true).await;
+        check_resource_apis(&mut checker, "hidden", id).await;
+        check_cluster_apis(&mut checker).await;
+        checker
+            .checked
+            .extend(NEVER_REJECTED.iter().chain(NEED_AUTHENTICATION).map(|key| i16::from(*key)));
+        for api in checker.conn.call(&ApiVersionsRequest::default(), 0).await.api_keys {
+            assert!(checker.checked.contains(&api.api_key), "API {} was not asked", api.api_key);
         }
     })
     .await;
@@ -95,23 +97,23 @@ async fn every_api_rejects_unauthorized_client() {
 
 #[tokio::test]
 async fn acls_apply_only_to_their_resources() {
-    within_a_minute(async {
+    with_timeout(async {
         let mut broker = start().await;
         let (mine, hidden) = (topic_id(&broker, "mine").await, topic_id(&broker, "hidden").await);
         let types = [ResourceType::Topic, ResourceType::Group, ResourceType::TransactionalId];
-        restrict(&mut broker, &types.map(|of| allow(Operation::All, of, "mine"))).await;
-        about_resources(&mut Survey::of(&broker, true).await, "hidden", hidden).await;
-        about_resources(&mut Survey::of(&broker, false).await, "mine", mine).await;
+        restrict(&mut broker, &types.map(|item| allow(Operation::All, item, "mine"))).await;
+        check_resource_apis(&mut ApiChecker::new(&broker, true).await, "hidden", hidden).await;
+        check_resource_apis(&mut ApiChecker::new(&broker, false).await, "mine", mine).await;
     })
     .await;
 }
 
 #[tokio::test]
 async fn cluster_acls_authorize_cluster_apis() {
-    within_a_minute(async {
+    with_timeout(async {
         let mut broker = start().await;
         restrict(&mut broker, &[allow(Operation::All, ResourceType::Cluster, CLUSTER)]).await;
-        about_the_cluster(&mut Survey::of(&broker, false).await).await;
+        check_cluster_apis(&mut ApiChecker::new(&broker, false).await).await;
     })
     .await;
 }

@@ -8,8 +8,8 @@ use protocol::{ErrorCode, frame};
 use security::Principal;
 use security::acl::{Acl, Operation, ResourceType};
 
-use super::{AUTHORIZER, SUPER_USER, within_a_minute};
-use crate::support::{Conn, own_addresses};
+use super::{AUTHORIZER, SUPER_USER, with_timeout};
+use crate::support::{Conn, reserve_addresses};
 
 /// `User:alice`, as Kafka writes it.
 const ALICE: &[u8] = b"\0\0\x05User\x06alice\0\0";
@@ -41,8 +41,8 @@ async fn create_as_alice(
 
 #[tokio::test]
 async fn controller_authorizes_original_principal_and_address() {
-    within_a_minute(async {
-        let (addrs, dir) = (own_addresses(2), tempfile::tempdir().unwrap());
+    with_timeout(async {
+        let (addrs, dir) = (reserve_addresses(2), tempfile::tempdir().unwrap());
         let mut nodes = Vec::new();
         for (id, role) in [(0, "controller"), (1, "broker")] {
             let mut config = BrokerConfig::local(dir.path().join(role))

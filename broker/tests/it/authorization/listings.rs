@@ -10,7 +10,7 @@ use security::acl::Operation::{Create, Describe, Read, Write};
 use security::acl::ResourceType::{Group, Topic};
 
 use super::every_api::topic_id;
-use super::{allow, restrict, start, within_a_minute};
+use super::{allow, restrict, start, with_timeout};
 use crate::support::{Conn, TestBroker};
 use crate::wire::{self, batch, decode, fetch_request, produce_request};
 
@@ -42,20 +42,22 @@ async fn commit_both(broker: &TestBroker, group: &'static str) {
     });
     let request =
         OffsetCommitRequest { group_id: group.into(), topics: topics.into(), ..Default::default() };
-    until(&mut conn, &request, 8, |of| of.topics[0].partitions[0].error_code == 0).await;
+    until(&mut conn, &request, 8, |item| item.topics[0].partitions[0].error_code == 0).await;
 }
 
 #[tokio::test]
 async fn produce_and_fetch_serve_only_authorized_topics() {
-    within_a_minute(async {
+    with_timeout(async {
         let mut broker = start().await;
         restrict(&mut broker, &[allow(Read, Topic, "mine"), allow(Write, Topic, "mine")]).await;
         let mut conn = wire::Conn::to(([127, 0, 0, 1], broker.port()).into()).await;
         let mut produce = produce_request("hidden", -1, batch(&["a"]));
         produce.topic_data.extend(produce_request("mine", -1, batch(&["b"])).topic_data);
         let topics = conn.call(9, &produce).await.responses;
-        let codes: Vec<_> =
-            topics.iter().map(|of| (&*of.name, of.partition_responses[0].error_code)).collect();
+        let codes: Vec<_> = topics
+            .iter()
+            .map(|item| (&*item.name, item.partition_responses[0].error_code))
+            .collect();
         assert_eq!(codes, [("mine", 0), ("hidden", DENIED)]);
 
         let mut fetch = fetch_request("hidden", 0, 0);
@@ -63,7 +65,7 @@ async fn produce_and_fetch_serve_only_authorized_topics() {
         let topics = conn.call(12, &fetch).await.responses;
         let read = topics
             .iter()
-            .map(|of| (of.partitions[0].error_code, decode(&of.partitions[0].records).len()));
+            .map(|item| (item.partitions[0].error_code, decode(&item.partitions[0].records).len()));
         assert_eq!(read.collect::<Vec<_>>(), [(0, 1), (DENIED, 0)]);
 
         conn.send(9, &ProduceRequest { acks: 0, ..produce }).await;
@@ -78,7 +80,7 @@ async fn produce_and_fetch_serve_only_authorized_topics() {
 
 #[tokio::test]
 async fn metadata_lists_and_creates_only_authorized_topics() {
-    within_a_minute(async {
+    with_timeout(async {
         let mut broker = start().await;
         let topic_id = topic_id(&broker, "hidden").await;
         let acls = [
@@ -94,12 +96,14 @@ async fn metadata_lists_and_creates_only_authorized_topics() {
             ..Default::default()
         };
         let topics = conn.call(&request, 12).await.topics;
-        let shown: Vec<_> =
-            topics.iter().map(|of| (of.name.as_deref(), of.topic_authorized_operations)).collect();
-        assert_eq!(shown, [(Some("mine"), (1 << Read.code()) | (1 << Describe.code()))]);
+        let listed: Vec<_> = topics
+            .iter()
+            .map(|item| (item.name.as_deref(), item.topic_authorized_operations))
+            .collect();
+        assert_eq!(listed, [(Some("mine"), (1 << Read.code()) | (1 << Describe.code()))]);
         let page = conn.call(&DescribeTopicPartitionsRequest::default(), 0).await;
         assert_eq!(
-            page.topics.iter().map(|of| of.name.as_deref()).collect::<Vec<_>>(),
+            page.topics.iter().map(|item| item.name.as_deref()).collect::<Vec<_>>(),
             [Some("mine")]
         );
 
@@ -109,8 +113,9 @@ async fn metadata_lists_and_creates_only_authorized_topics() {
             named.into_iter().chain([MetadataRequestTopic { topic_id, name: None }]).collect(),
         );
         let topics = conn.call(&request, 12).await.topics;
-        let shown: Vec<_> = topics.iter().map(|of| (of.name.as_deref(), of.error_code)).collect();
-        assert_eq!(shown, [(Some("new1"), 0), (Some("new2"), DENIED), (None, DENIED)]);
+        let listed: Vec<_> =
+            topics.iter().map(|item| (item.name.as_deref(), item.error_code)).collect();
+        assert_eq!(listed, [(Some("new1"), 0), (Some("new2"), DENIED), (None, DENIED)]);
 
         // In version 0, a fully denied list must not turn into a request for all topics.
         let request = MetadataRequest {
@@ -124,20 +129,21 @@ async fn metadata_lists_and_creates_only_authorized_topics() {
 
 #[tokio::test]
 async fn groups_offsets_and_regexes_omit_unauthorized_resources() {
-    within_a_minute(async {
+    with_timeout(async {
         let mut broker = start().await;
         commit_both(&broker, "mine").await;
         commit_both(&broker, "hidden").await;
         restrict(&mut broker, &[allow(Read, Topic, "mine"), allow(Read, Group, "mine")]).await;
         let (mut conn, id) = (broker.connect().await, topic_id(&broker, "mine").await);
-        let groups = until(&mut conn, &ListGroupsRequest::default(), 4, |of| of.error_code == 0)
-            .await
-            .groups;
-        assert_eq!(groups.iter().map(|of| &*of.group_id).collect::<Vec<_>>(), ["mine"]);
+        let groups =
+            until(&mut conn, &ListGroupsRequest::default(), 4, |item| item.error_code == 0)
+                .await
+                .groups;
+        assert_eq!(groups.iter().map(|item| &*item.group_id).collect::<Vec<_>>(), ["mine"]);
         let all =
             OffsetFetchRequest { group_id: "mine".into(), topics: None, ..Default::default() };
-        let topics = until(&mut conn, &all, 7, |of| of.error_code == 0).await.topics;
-        assert_eq!(topics.iter().map(|of| &*of.name).collect::<Vec<_>>(), ["mine"]);
+        let topics = until(&mut conn, &all, 7, |item| item.error_code == 0).await.topics;
+        assert_eq!(topics.iter().map(|item| &*item.name).collect::<Vec<_>>(), ["mine"]);
 
         let mut join = ConsumerGroupHeartbeatRequest {
             group_id: "mine".into(),
@@ -147,11 +153,15 @@ async fn groups_offsets_and_regexes_omit_unauthorized_resources() {
             topic_partitions: Some(Vec::new()),
             ..Default::default()
         };
-        let assigned = |of: &ConsumerGroupHeartbeatResponse| -> Vec<_> {
-            of.assignment.iter().flat_map(|of| &of.topic_partitions).map(|of| of.topic_id).collect()
+        let assigned = |item: &ConsumerGroupHeartbeatResponse| -> Vec<_> {
+            item.assignment
+                .iter()
+                .flat_map(|item| &item.topic_partitions)
+                .map(|item| item.topic_id)
+                .collect()
         };
         assert_eq!(
-            assigned(&until(&mut conn, &join, 1, |of| !assigned(of).is_empty()).await),
+            assigned(&until(&mut conn, &join, 1, |item| !assigned(item).is_empty()).await),
             [id]
         );
         join.subscribed_topic_names = Some(vec!["hidden".into()]);

@@ -41,8 +41,8 @@ async fn returns_per_entity_results() {
     ];
     for (validate_only, stored) in [(true, 0), (false, 1)] {
         let request = AlterClientQuotasRequest { entries: entries.clone(), validate_only };
-        let answers = call(&broker, &request, 0).await.entries;
-        let codes: Vec<i16> = answers.iter().map(|answer| answer.error_code).collect();
+        let responses = call(&broker, &request, 0).await.entries;
+        let codes: Vec<i16> = responses.iter().map(|response| response.error_code).collect();
         let invalid = ErrorCode::INVALID_REQUEST.0;
         assert_eq!(codes, [invalid, 0, invalid, invalid, invalid]);
         let all = call(&broker, &DescribeClientQuotasRequest::default(), 0).await;

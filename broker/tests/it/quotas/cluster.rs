@@ -3,10 +3,10 @@
 use protocol::messages::{AlterClientQuotasRequest, DescribeClientQuotasRequest};
 
 use super::traffic::produce;
-use super::{SOON, call_on, entry};
+use super::{TIMEOUT, call_on, entry};
 use crate::cluster::{create, in_sync};
 use crate::cluster_protocol::{connect, http};
-use crate::three::Cluster;
+use crate::test_cluster::Cluster;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn throttles_clients_at_connected_broker_and_exempts_nodes() {
@@ -61,7 +61,7 @@ fn expected(produced: u32) -> [String; 2] {
 /// Returns the throttled request counts, excluding the quota APIs.
 async fn throttled(cluster: &Cluster, id: usize) -> Vec<String> {
     let admin = cluster.brokers[id].as_ref().unwrap().admin_addr().unwrap();
-    let (_, text) = tokio::time::timeout(SOON, http(admin, "GET", "/metrics")).await.unwrap();
+    let (_, text) = tokio::time::timeout(TIMEOUT, http(admin, "GET", "/metrics")).await.unwrap();
     let counts =
         text.lines().filter_map(|l| l.strip_prefix("vltava_broker_throttled_requests_total"));
     let mut counts: Vec<_> =
@@ -76,5 +76,5 @@ async fn until(holds: impl AsyncFn() -> bool) {
             tokio::time::sleep(std::time::Duration::from_millis(20)).await;
         }
     };
-    tokio::time::timeout(SOON, wait).await.unwrap();
+    tokio::time::timeout(TIMEOUT, wait).await.unwrap();
 }

@@ -7,7 +7,7 @@ use protocol::records::{BatchBuilder, Compression};
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
 
-use super::{ANONYMOUS, SOON, WINDOWS, call, call_on, set};
+use super::{ANONYMOUS, TIMEOUT, WINDOWS, call, call_on, set};
 use crate::support::TestBroker;
 
 /// Builds a request that a quota of one byte per second admits once.
@@ -38,7 +38,7 @@ async fn start() -> TestBroker {
 }
 
 #[tokio::test]
-async fn a_producer_above_its_quota_is_served_and_throttled() {
+async fn producer_above_quota_is_served_and_throttled() {
     let broker = start().await;
     set(&broker, ("client-id", Some("another")), "producer_byte_rate", Some(1.0)).await;
     for _ in 0..2 {
@@ -56,7 +56,7 @@ async fn a_producer_above_its_quota_is_served_and_throttled() {
 }
 
 #[tokio::test]
-async fn a_throttled_fetch_gets_no_records_and_is_not_counted() {
+async fn throttled_fetch_gets_no_records_and_is_not_charged() {
     let broker = start().await;
     for _ in 0..2 {
         call(&broker, &produce(-1), 9).await;
@@ -87,7 +87,7 @@ async fn request_quota_throttles_for_at_most_one_window() {
 }
 
 #[tokio::test]
-async fn connections_above_the_quota_of_their_address_are_closed() {
+async fn closes_connections_above_ip_quota() {
     let broker = TestBroker::start(&[("quota.window.num", "1")]).await;
     set(&broker, ("ip", Some("127.0.0.1")), "connection_creation_rate", Some(1.0)).await;
     let mut ends = tokio::task::JoinSet::new();
@@ -95,6 +95,6 @@ async fn connections_above_the_quota_of_their_address_are_closed() {
         let mut stream = TcpStream::connect(("127.0.0.1", broker.port())).await.unwrap();
         ends.spawn(async move { stream.read(&mut [0]).await.unwrap() });
     }
-    let read = tokio::time::timeout(SOON, ends.join_next()).await.unwrap();
+    let read = tokio::time::timeout(TIMEOUT, ends.join_next()).await.unwrap();
     assert_eq!(read.unwrap().unwrap(), 0);
 }

@@ -10,7 +10,7 @@ use protocol::records::{BatchBuilder, Compression};
 
 use super::*;
 use crate::offsets_topic::create;
-use crate::three::Cluster;
+use crate::test_cluster::Cluster;
 
 /// Timeout that only a hung test reaches.
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -21,7 +21,7 @@ const READ_COMMITTED: i8 = 1;
 struct Brokers {
     cluster: Cluster,
     /// A broker that stays alive.
-    asked: usize,
+    contact: usize,
 }
 
 impl Brokers {
@@ -29,15 +29,15 @@ impl Brokers {
         Conn::to(self.cluster.addrs[broker as usize]).await
     }
 
-    async fn anybody(&self) -> Conn {
-        Conn::to(self.cluster.addrs[self.asked]).await
+    async fn connect_any(&self) -> Conn {
+        Conn::to(self.cluster.addrs[self.contact]).await
     }
 
     /// Returns the coordinator of transactional id `a`.
     async fn coordinator(&self) -> usize {
         let request = FindCoordinatorRequest { key: "a".into(), key_type: 1, ..Default::default() };
         loop {
-            let found = self.anybody().await.call(&request, 3).await;
+            let found = self.connect_any().await.call(&request, 3).await;
             match usize::try_from(found.node_id) {
                 Ok(broker) if self.cluster.brokers[broker].is_some() => return broker,
                 _ => tokio::time::sleep(Duration::from_millis(20)).await,
@@ -50,8 +50,8 @@ impl Brokers {
         let topic = MetadataRequestTopic { name: Some(Str::copy(topic)), ..Default::default() };
         let request = MetadataRequest { topics: Some(vec![topic]), ..Default::default() };
         loop {
-            let answer = self.anybody().await.call(&request, 12).await;
-            let leader = answer.topics[0].partitions[0].leader_id;
+            let response = self.connect_any().await.call(&request, 12).await;
+            let leader = response.topics[0].partitions[0].leader_id;
             if leader >= 0 && self.cluster.brokers[leader as usize].is_some() {
                 return self.connect(leader).await;
             }
@@ -84,8 +84,8 @@ impl Brokers {
                 ..Default::default()
             }],
         };
-        let answer = self.leader(topic).await.call(&request, 12).await;
-        let code = ErrorCode(answer.responses[0].partition_responses[0].error_code);
+        let response = self.leader(topic).await.call(&request, 12).await;
+        let code = ErrorCode(response.responses[0].partition_responses[0].error_code);
         assert!(code == ErrorCode::NONE || code.is_retriable(), "{}", code.name());
         code
     }
@@ -93,16 +93,16 @@ impl Brokers {
     /// Returns the last stable offset.
     async fn stable(&self, topic: &str) -> i64 {
         let partition = ListOffsetsPartition { timestamp: -1, ..Default::default() };
-        let of = ListOffsetsTopic { name: Str::copy(topic), partitions: vec![partition] };
+        let item = ListOffsetsTopic { name: Str::copy(topic), partitions: vec![partition] };
         let request = ListOffsetsRequest {
             isolation_level: READ_COMMITTED,
-            topics: vec![of],
+            topics: vec![item],
             ..Default::default()
         };
         self.leader(topic).await.call(&request, 7).await.topics[0].partitions[0].offset
     }
 
-    async fn all_are_stable_at(&self, offset: i64) {
+    async fn wait_until_all_stable(&self, offset: i64) {
         for topic in TOPICS {
             while self.stable(topic).await != offset {
                 tokio::time::sleep(Duration::from_millis(20)).await;
@@ -113,12 +113,12 @@ impl Brokers {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn transaction_completes_after_coordinator_is_killed() {
-    tokio::time::timeout(TIMEOUT, ends_everywhere()).await.expect("it does not end");
+    tokio::time::timeout(TIMEOUT, completes_on_all_partitions()).await.expect("it does not end");
 }
 
-async fn ends_everywhere() {
-    let mut brokers = Brokers { cluster: Cluster::start(3).await, asked: 0 };
-    let mut conn = brokers.anybody().await;
+async fn completes_on_all_partitions() {
+    let mut brokers = Brokers { cluster: Cluster::start(3).await, contact: 0 };
+    let mut conn = brokers.connect_any().await;
     for topic in TOPICS {
         create(&mut conn, topic, 3).await;
     }
@@ -126,13 +126,13 @@ async fn ends_everywhere() {
     let mut conn = brokers.connect(first as i32).await;
     let producer = init(&mut conn, "a").await;
     brokers.produce(producer).await;
-    brokers.all_are_stable_at(0).await;
+    brokers.wait_until_all_stable(0).await;
     let next = end(&mut conn, ("a", producer), true, 5).await.unwrap();
     // The record and the marker.
-    brokers.all_are_stable_at(2).await;
+    brokers.wait_until_all_stable(2).await;
 
     brokers.produce(next).await;
-    brokers.asked = (first + 1) % 3;
+    brokers.contact = (first + 1) % 3;
     brokers.cluster.kill(first).await;
     let last = loop {
         let mut conn = brokers.connect(brokers.coordinator().await as i32).await;
@@ -143,7 +143,7 @@ async fn ends_everywhere() {
         tokio::time::sleep(Duration::from_millis(20)).await;
     };
     assert_eq!(last, (next.0, next.1 + 1));
-    brokers.all_are_stable_at(4).await;
+    brokers.wait_until_all_stable(4).await;
     brokers.cluster.end().await;
 }
 
@@ -156,7 +156,7 @@ async fn init_producer_id_is_retriable_without_controller() {
     }
     let mut conn = Conn::to(cluster.addrs[0]).await;
     let request = InitProducerIdRequest { transactional_id: None, ..init_request("", (-1, -1)) };
-    let answer = conn.call(&request, 5).await;
-    assert_eq!(ErrorCode(answer.error_code), ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
+    let response = conn.call(&request, 5).await;
+    assert_eq!(ErrorCode(response.error_code), ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
     cluster.end().await;
 }

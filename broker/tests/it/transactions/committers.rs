@@ -36,8 +36,8 @@ async fn rejects_invalid_committer_with_specific_error() {
         (commit_request(("a", producer), 7, 1), ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
         (good.clone(), ErrorCode::NONE),
     ];
-    for (request, want) in table {
-        assert_eq!(commit(&mut conn, &request, 5).await, want, "{request:?}");
+    for (request, expected) in table {
+        assert_eq!(commit(&mut conn, &request, 5).await, expected, "{request:?}");
     }
     // Another producer takes the transactional id, which aborts the transaction.
     init(&mut conn, "a").await;
@@ -49,8 +49,8 @@ async fn rejects_invalid_committer_with_specific_error() {
 type Case<'a> = (&'a str, i32, ErrorCode);
 
 /// Uses one transaction per case, because old producers give up after the first error.
-async fn ensure(conn: &mut Conn, cases: &[Case<'_>]) {
-    for (member_id, generation_id, want) in cases {
+async fn assert_cases(conn: &mut Conn, cases: &[Case<'_>]) {
+    for (member_id, generation_id, expected) in cases {
         let producer = init(conn, "a").await;
         let request = TxnOffsetCommitRequest {
             member_id: Str::copy(member_id),
@@ -58,9 +58,9 @@ async fn ensure(conn: &mut Conn, cases: &[Case<'_>]) {
             ..commit_request(("a", producer), 0, 1)
         };
         let code = commit(conn, &request, 5).await;
-        assert_eq!(code, *want, "{member_id} of generation {generation_id}");
+        assert_eq!(code, *expected, "{member_id} of generation {generation_id}");
         // A transaction without offsets has nothing to commit.
-        let committed = *want == ErrorCode::NONE;
+        let committed = *expected == ErrorCode::NONE;
         end(conn, ("a", producer), committed, 5).await.unwrap();
     }
 }
@@ -80,7 +80,7 @@ async fn rejects_commit_from_replaced_member() {
         // A producer that sends only the group id, as before version 3.
         ("", -1, ErrorCode::NONE),
     ];
-    ensure(&mut conn, &cases).await;
+    assert_cases(&mut conn, &cases).await;
 }
 
 /// KIP-848. Producers are unaware of member epochs.
@@ -94,6 +94,6 @@ async fn rejects_commit_with_wrong_member_epoch() {
         ("stranger", member.epoch, ErrorCode::UNKNOWN_MEMBER_ID),
         ("m", member.epoch, ErrorCode::NONE),
     ];
-    ensure(&mut conn, &cases).await;
+    assert_cases(&mut conn, &cases).await;
     assert_eq!(fetch_stable(&mut conn).await, 1);
 }

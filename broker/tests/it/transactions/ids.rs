@@ -8,10 +8,10 @@ async fn every_version_assigns_transactional_id_to_latest_producer() {
     let (_broker, mut conn) = start(&[]).await;
     let first = init(&mut conn, "a").await;
     for version in 0..=6 {
-        let answer = conn.call(&init_request("a", (-1, -1)), version).await;
-        let want = (ErrorCode::NONE, first.0, first.1 + 1 + version);
-        let got = (ErrorCode(answer.error_code), answer.producer_id, answer.producer_epoch);
-        assert_eq!(got, want, "v{version}");
+        let response = conn.call(&init_request("a", (-1, -1)), version).await;
+        let expected = (ErrorCode::NONE, first.0, first.1 + 1 + version);
+        let got = (ErrorCode(response.error_code), response.producer_id, response.producer_epoch);
+        assert_eq!(got, expected, "v{version}");
     }
 }
 
@@ -26,8 +26,8 @@ async fn producer_recovers_from_error_unless_fenced() {
     for (version, fenced) in
         [(3, ErrorCode::INVALID_PRODUCER_EPOCH), (4, ErrorCode::PRODUCER_FENCED)]
     {
-        let answer = conn.call(&init_request("a", first), version).await;
-        assert_eq!(ErrorCode(answer.error_code), fenced, "v{version}");
+        let response = conn.call(&init_request("a", first), version).await;
+        assert_eq!(ErrorCode(response.error_code), fenced, "v{version}");
     }
     let half = init_as(&mut conn, &init_request("a", (first.0, -1))).await;
     assert_eq!(ErrorCode(half.error_code), ErrorCode::INVALID_REQUEST);
@@ -35,7 +35,7 @@ async fn producer_recovers_from_error_unless_fenced() {
 
 #[tokio::test]
 async fn two_phase_commit_needs_the_config() {
-    for (enabled, want) in
+    for (enabled, expected) in
         [("false", ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED), ("true", ErrorCode::NONE)]
     {
         let (_broker, mut conn) = start(&[("transaction.two.phase.commit.enable", enabled)]).await;
@@ -45,7 +45,7 @@ async fn two_phase_commit_needs_the_config() {
             transaction_timeout_ms: 0,
             ..init_request("a", (-1, -1))
         };
-        assert_eq!(ErrorCode(conn.call(&request, 6).await.error_code), want);
+        assert_eq!(ErrorCode(conn.call(&request, 6).await.error_code), expected);
     }
 }
 
@@ -79,20 +79,20 @@ async fn ids_are_listed_by_state_producer_duration_and_pattern() {
             vec![],
         ),
     ];
-    for (request, want) in table {
-        let answer = conn.call(&request, 2).await;
+    for (request, expected) in table {
+        let response = conn.call(&request, 2).await;
         let ids: Vec<&str> =
-            answer.transaction_states.iter().map(|of| &*of.transactional_id).collect();
-        assert_eq!((answer.error_code, ids), (0, want), "{request:?}");
+            response.transaction_states.iter().map(|item| &*item.transactional_id).collect();
+        assert_eq!((response.error_code, ids), (0, expected), "{request:?}");
     }
     let request = ListTransactionsRequest {
         state_filters: vec!["Ongoing".into(), "Wild".into()],
         transactional_id_pattern: Some("(".into()),
         ..all
     };
-    let answer = conn.call(&request, 2).await;
-    assert_eq!(ErrorCode(answer.error_code), ErrorCode::INVALID_REGULAR_EXPRESSION);
-    assert_eq!(answer.unknown_state_filters, ["Wild"]);
+    let response = conn.call(&request, 2).await;
+    assert_eq!(ErrorCode(response.error_code), ErrorCode::INVALID_REGULAR_EXPRESSION);
+    assert_eq!(response.unknown_state_filters, ["Wild"]);
 }
 
 /// A client keeps using the API versions negotiated when it connected.
@@ -115,9 +115,9 @@ async fn transactions_end_in_each_version_after_the_level_is_lowered() {
     assert_eq!(ErrorCode(conn.call(&request, 2).await.error_code), ErrorCode::NONE);
     let next = (producer.0, producer.1 + 1);
     assert_eq!(end(&mut conn, ("a", producer), true, 5).await, Ok(next));
-    reaches(&mut conn, "a", "CompleteCommit").await;
+    wait_for_state(&mut conn, "a", "CompleteCommit").await;
     assert_eq!(add(&mut conn, ("a", next), &[0], false, 3).await, [ErrorCode::NONE]);
     assert_eq!(end(&mut conn, ("a", next), true, 4).await, Ok((-1, -1)));
-    reaches(&mut conn, "a", "CompleteCommit").await;
+    wait_for_state(&mut conn, "a", "CompleteCommit").await;
     assert_eq!(add(&mut conn, ("a", next), &[0], false, 3).await, [ErrorCode::NONE]);
 }

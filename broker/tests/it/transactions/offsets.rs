@@ -20,7 +20,7 @@ const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(30);
 const ADDS_FROM: i16 = 5;
 
 pub(super) fn commit_request(
-    who: (&str, Producer),
+    txn: (&str, Producer),
     partition: i32,
     offset: i64,
 ) -> TxnOffsetCommitRequest {
@@ -31,10 +31,10 @@ pub(super) fn commit_request(
         ..Default::default()
     };
     TxnOffsetCommitRequest {
-        transactional_id: Str::copy(who.0),
+        transactional_id: Str::copy(txn.0),
         group_id: "g".into(),
-        producer_id: who.1.0,
-        producer_epoch: who.1.1,
+        producer_id: txn.1.0,
+        producer_epoch: txn.1.1,
         topics: vec![TxnOffsetCommitRequestTopic { name: "t".into(), partitions: vec![partition] }],
         ..Default::default()
     }
@@ -47,8 +47,8 @@ pub(super) async fn commit(
     version: i16,
 ) -> ErrorCode {
     loop {
-        let answer = conn.call(request, version).await;
-        match ErrorCode(answer.topics[0].partitions[0].error_code) {
+        let response = conn.call(request, version).await;
+        match ErrorCode(response.topics[0].partitions[0].error_code) {
             ErrorCode::COORDINATOR_LOAD_IN_PROGRESS
             | ErrorCode::COORDINATOR_NOT_AVAILABLE
             | ErrorCode::CONCURRENT_TRANSACTIONS => tokio::task::yield_now().await,
@@ -74,7 +74,7 @@ async fn fetch(conn: &mut Conn, require_stable: bool, version: i16) -> Result<i6
     loop {
         match fetch_once(conn, require_stable, version).await {
             Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS) => tokio::task::yield_now().await,
-            answer => return answer,
+            response => return response,
         }
     }
 }
@@ -84,9 +84,9 @@ async fn fetch_once(conn: &mut Conn, require_stable: bool, version: i16) -> Resu
     if version < 8 {
         let topic = OffsetFetchRequestTopic { name: "t".into(), partition_indexes: vec![0] };
         (request.group_id, request.topics) = ("g".into(), Some(vec![topic]));
-        let answer = conn.call(&request, version).await;
-        ErrorCode(answer.error_code).ok()?;
-        let partition = &answer.topics[0].partitions[0];
+        let response = conn.call(&request, version).await;
+        ErrorCode(response.error_code).ok()?;
+        let partition = &response.topics[0].partitions[0];
         return ErrorCode(partition.error_code).ok().map(|()| partition.committed_offset);
     }
     let topic = OffsetFetchRequestTopics {
@@ -100,9 +100,9 @@ async fn fetch_once(conn: &mut Conn, require_stable: bool, version: i16) -> Resu
         ..Default::default()
     };
     request.groups = vec![group];
-    let answer = conn.call(&request, version).await;
-    ErrorCode(answer.groups[0].error_code).ok()?;
-    let partition = &answer.groups[0].topics[0].partitions[0];
+    let response = conn.call(&request, version).await;
+    ErrorCode(response.groups[0].error_code).ok()?;
+    let partition = &response.groups[0].topics[0].partitions[0];
     ErrorCode(partition.error_code).ok().map(|()| partition.committed_offset)
 }
 
@@ -123,19 +123,19 @@ async fn every_version_commits_offsets_with_transaction() {
     let mut known = -1;
     for version in 0..=5 {
         for committed in [false, true] {
-            let who = ("a", init(&mut conn, "a").await);
+            let txn = ("a", init(&mut conn, "a").await);
             if version < ADDS_FROM {
-                add_offsets(&mut conn, who).await;
+                add_offsets(&mut conn, txn).await;
             }
             let offset = i64::from(version) * 10 + i64::from(committed);
-            let request = commit_request(who, 0, offset);
+            let request = commit_request(txn, 0, offset);
             assert_eq!(commit(&mut conn, &request, version).await, ErrorCode::NONE, "v{version}");
             for fetch_version in [7, 9] {
                 let unstable = fetch(&mut conn, true, fetch_version).await;
                 assert_eq!(unstable, Err(ErrorCode::UNSTABLE_OFFSET_COMMIT));
                 assert_eq!(fetch(&mut conn, false, fetch_version).await, Ok(known));
             }
-            end(&mut conn, who, committed, 4).await.unwrap();
+            end(&mut conn, txn, committed, 4).await.unwrap();
             known = if committed { offset } else { known };
             assert_eq!(fetch_stable(&mut conn).await, known, "v{version}, {committed}");
         }
@@ -147,19 +147,19 @@ async fn transactional_offsets_survive_restart() {
     for restarts_before_the_end in [true, false] {
         let (mut broker, mut conn) = start(&[]).await;
         find_group(&broker, "g").await;
-        let who = ("a", init(&mut conn, "a").await);
-        assert_eq!(commit(&mut conn, &commit_request(who, 0, 1), 5).await, ErrorCode::NONE);
+        let txn = ("a", init(&mut conn, "a").await);
+        assert_eq!(commit(&mut conn, &commit_request(txn, 0, 1), 5).await, ErrorCode::NONE);
         if !restarts_before_the_end {
-            end(&mut conn, who, true, 5).await.unwrap();
+            end(&mut conn, txn, true, 5).await.unwrap();
             assert_eq!(fetch_stable(&mut conn).await, 1);
         }
         broker.restart().await;
         let mut conn = find(&broker).await;
         if restarts_before_the_end {
-            reaches(&mut conn, "a", "Ongoing").await;
+            wait_for_state(&mut conn, "a", "Ongoing").await;
             assert_eq!(fetch(&mut conn, true, 9).await, Err(ErrorCode::UNSTABLE_OFFSET_COMMIT));
             assert_eq!(fetch(&mut conn, false, 9).await, Ok(-1));
-            end(&mut conn, who, true, 5).await.unwrap();
+            end(&mut conn, txn, true, 5).await.unwrap();
         }
         assert_eq!(fetch_stable(&mut conn).await, 1);
     }

@@ -7,11 +7,11 @@ async fn every_version_adds_partitions() {
     let (_broker, mut conn) = start(&[]).await;
     for version in 0..=5 {
         let producer = init(&mut conn, "a").await;
-        let who = ("a", producer);
-        assert_eq!(add(&mut conn, who, &[0, 1], false, version).await, [ErrorCode::NONE; 2]);
+        let txn = ("a", producer);
+        assert_eq!(add(&mut conn, txn, &[0, 1], false, version).await, [ErrorCode::NONE; 2]);
         assert_eq!(state(&mut conn, "a").await, "Ongoing", "v{version}");
         let nowhere = [ErrorCode::OPERATION_NOT_ATTEMPTED, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION];
-        assert_eq!(add(&mut conn, who, &[0, 7], false, version).await, nowhere);
+        assert_eq!(add(&mut conn, txn, &[0, 7], false, version).await, nowhere);
         let old = (producer.0, producer.1 - 1);
         let fenced = match version {
             0 | 1 => ErrorCode::INVALID_PRODUCER_EPOCH,
@@ -33,8 +33,8 @@ async fn verifies_partitions_for_leaders() {
         add(&mut conn, ("a", producer), &[0, 1], true, 5).await,
         [not_added, ErrorCode::NONE]
     );
-    let stranger = ErrorCode::INVALID_PRODUCER_ID_MAPPING;
-    assert_eq!(add(&mut conn, ("unknown", producer), &[0], true, 5).await, [stranger]);
+    let unknown = ErrorCode::INVALID_PRODUCER_ID_MAPPING;
+    assert_eq!(add(&mut conn, ("unknown", producer), &[0], true, 5).await, [unknown]);
 }
 
 #[tokio::test]
@@ -48,8 +48,8 @@ async fn add_offsets_adds_the_groups_partition() {
             producer_epoch,
             group_id: "g".into(),
         };
-        let answer = conn.call(&request, version).await;
-        assert_eq!(ErrorCode(answer.error_code), ErrorCode::NONE, "v{version}");
+        let response = conn.call(&request, version).await;
+        assert_eq!(ErrorCode(response.error_code), ErrorCode::NONE, "v{version}");
         let request = DescribeTransactionsRequest { transactional_ids: vec!["a".into()] };
         let described = conn.call(&request, 0).await.transaction_states.remove(0);
         assert_eq!(described.topics[0].topic, "__consumer_offsets");

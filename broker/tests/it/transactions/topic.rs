@@ -8,8 +8,8 @@ use protocol::messages::metadata_request::MetadataRequestTopic;
 use protocol::messages::{DescribeConfigsRequest, IncrementalAlterConfigsRequest, MetadataRequest};
 
 use super::*;
-use crate::cluster_protocol::{ask, connect};
-use crate::three::Cluster;
+use crate::cluster_protocol::{call_controller, connect};
+use crate::test_cluster::Cluster;
 
 const TOPIC: &str = "__transaction_state";
 /// Resource type in DescribeConfigs.
@@ -41,8 +41,8 @@ async fn topic_is_created_with_configured_settings() {
     ];
     let (_broker, mut conn) = start(&[]).await;
     // By default one broker suffices. With more replicas, the minimum ISR is two.
-    let want = ["compact", "104857600", "2", "false"];
-    assert_eq!(configs(&mut conn, &names).await, want);
+    let expected = ["compact", "104857600", "2", "false"];
+    assert_eq!(configs(&mut conn, &names).await, expected);
     let topic = MetadataRequestTopic { name: Some(TOPIC.into()), ..Default::default() };
     let request = MetadataRequest { topics: Some(vec![topic]), ..Default::default() };
     assert_eq!(conn.call(&request, 12).await.topics[0].partitions.len(), 4);
@@ -59,17 +59,17 @@ async fn topic_is_created_with_configured_settings() {
 async fn topic_is_not_created_below_configured_replication_factor() {
     let broker = TestBroker::start(&[("transaction.state.log.replication.factor", "3")]).await;
     let request = FindCoordinatorRequest { key: "a".into(), key_type: 1, ..Default::default() };
-    let refused = broker.connect().await.call(&request, 3).await;
-    assert_eq!(ErrorCode(refused.error_code), ErrorCode::COORDINATOR_NOT_AVAILABLE);
-    let why = refused.error_message.unwrap();
-    assert!(why.contains("transaction.state.log.replication.factor"), "{why}");
+    let rejected = broker.connect().await.call(&request, 3).await;
+    assert_eq!(ErrorCode(rejected.error_code), ErrorCode::COORDINATOR_NOT_AVAILABLE);
+    let message = rejected.error_message.unwrap();
+    assert!(message.contains("transaction.state.log.replication.factor"), "{message}");
 }
 
 /// Sets the replication factor. Returns the message if it is rejected.
 async fn resize(cluster: &Cluster, replicas: usize) -> Result<(), String> {
     let path = format!("/safety/resize?topic={TOPIC}&replicas={replicas}");
     for _ in 0..30_000 {
-        let (status, body) = ask(cluster, "POST", &path).await;
+        let (status, body) = call_controller(cluster, "POST", &path).await;
         if status != 200 {
             return Err(body);
         }
@@ -96,11 +96,8 @@ async fn min_isr_follows_replication_factor() {
     let request = FindCoordinatorRequest { key: "a".into(), key_type: 1, ..Default::default() };
     while conn.call(&request, 3).await.node_id < 0 {}
     has_minimum(&cluster, "2").await;
-    let refusal = resize(&cluster, 1).await.unwrap_err();
-    assert!(
-        refusal.contains("lower min.insync.replicas in the brokers' configuration"),
-        "{refusal}"
-    );
+    let error = resize(&cluster, 1).await.unwrap_err();
+    assert!(error.contains("lower min.insync.replicas in the brokers' configuration"), "{error}");
 
     let lower = AlterableConfig {
         name: "min.insync.replicas".into(),
@@ -114,8 +111,8 @@ async fn min_isr_follows_replication_factor() {
     };
     let request =
         IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
-    let answer = conn.call(&request, 1).await;
-    assert_eq!(ErrorCode(answer.responses[0].error_code), ErrorCode::NONE);
+    let response = conn.call(&request, 1).await;
+    assert_eq!(ErrorCode(response.responses[0].error_code), ErrorCode::NONE);
     for (replicas, minimum) in [(1, "2"), (2, "1"), (3, "2")] {
         assert_eq!(resize(&cluster, replicas).await, Ok(()));
         has_minimum(&cluster, minimum).await;

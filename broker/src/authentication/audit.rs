@@ -1,0 +1,37 @@
+//! Authentication logging and metrics. Client-supplied text is escaped.
+
+use security::sasl::{Mechanism, Proved, Refusal};
+
+use super::Authenticator;
+use crate::session::Identity;
+
+pub(super) fn succeeded(
+    auth: &Authenticator,
+    identity: &Identity,
+    mechanism: Option<Mechanism>,
+    proved: &Proved,
+) {
+    let mechanism = mechanism.map_or("none", Mechanism::name);
+    auth.metrics.login(&identity.listener, mechanism, "success");
+    tracing::debug!(
+        target: "audit", principal = ?proved.principal.as_str(), peer = %identity.peer, listener = %identity.listener,
+        mechanism, delegation_token = proved.is_delegated, "logged in"
+    );
+}
+
+pub(super) fn failed(
+    auth: &Authenticator,
+    identity: &Identity,
+    mechanism: Option<Mechanism>,
+    error: &Refusal,
+) {
+    let mechanism = mechanism.map_or("none", Mechanism::name);
+    auth.metrics.login(&identity.listener, mechanism, "failure");
+    let Some(suppressed) = auth.sasl.failures.admit(auth.cluster.clock.monotonic_ms()) else {
+        return;
+    };
+    tracing::info!(
+        target: "audit", user = ?error.user, peer = %identity.peer, listener = %identity.listener, mechanism,
+        cause = ?error.cause, left_out = Some(suppressed).filter(|count| *count > 0), "login failed"
+    );
+}

@@ -1,0 +1,116 @@
+//! [`KeySource`]: an identity provider's public keys, kept up to date.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use backoff::Backoff;
+use security::sasl::oauth::{KeySet, Token};
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, sleep, timeout};
+use transport::Properties;
+
+use super::jwks_location::{JwksLocation, TIMEOUT, read};
+use super::settings::Settings;
+
+pub(super) const URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
+const MIN_INTERVAL: Duration = Duration::from_millis(10);
+
+#[derive(Debug)]
+pub(super) struct KeySource {
+    location: JwksLocation,
+    refresh: Duration,
+    first_backoff: Duration,
+    /// Also rate-limits refreshes caused by unknown keys, which any client can trigger.
+    max_backoff: Duration,
+    cached: watch::Sender<CachedKeys>,
+    refresh_needed: Notify,
+}
+
+#[derive(Debug)]
+struct CachedKeys {
+    keys: Option<Arc<KeySet>>,
+    /// When the last request ended, with or without success.
+    fetched_at: Instant,
+}
+
+impl KeySource {
+    /// Creates the source, reading a file immediately. As in Kafka, `ssl.*` settings for HTTPS are
+    /// JAAS options.
+    pub(super) fn new(
+        url: &str,
+        settings: &Settings<'_>,
+        options: &Properties,
+    ) -> Result<Self, String> {
+        let location =
+            JwksLocation::parse(url, options).map_err(|reason| format!("{URL}: {reason}"))?;
+        let keys = match &location {
+            JwksLocation::File(path) => {
+                Some(Arc::new(read(path).map_err(|reason| format!("{URL}: {reason}"))?))
+            }
+            JwksLocation::Http(..) => None,
+        };
+        let interval = |key: &str| {
+            settings.millis(&format!("sasl.oauthbearer.jwks.endpoint.{key}")).max(MIN_INTERVAL)
+        };
+        Ok(Self {
+            location,
+            refresh: interval("refresh.ms"),
+            first_backoff: interval("retry.backoff.ms"),
+            max_backoff: interval("retry.backoff.max.ms"),
+            cached: watch::Sender::new(CachedKeys { keys, fetched_at: Instant::now() }),
+            refresh_needed: Notify::new(),
+        })
+    }
+
+    /// `None` until they have been read once. Later failures leave them as they are.
+    pub(super) fn keys(&self) -> Option<Arc<KeySet>> {
+        self.cached.borrow().keys.clone()
+    }
+
+    /// Requests a refresh if the client's first message needs newer keys. If they can arrive soon,
+    /// returns a future that yields whether any keys are available.
+    pub(super) fn request_refresh_for(
+        &self,
+        message: &[u8],
+    ) -> Option<impl Future<Output = bool> + use<>> {
+        let token = Token::in_message(message)?;
+        let mut cached = self.cached.subscribe();
+        let (keys, fetched_at) = {
+            let now = cached.borrow_and_update();
+            (now.keys.clone(), now.fetched_at)
+        };
+        if let Some(keys) = keys {
+            keys.lacks_key_of(&token).then(|| self.refresh_needed.notify_one())?;
+            if fetched_at.elapsed() < self.max_backoff {
+                return None;
+            }
+        }
+        Some(async move {
+            timeout(TIMEOUT, cached.changed()).await.ok();
+            cached.borrow().keys.is_some()
+        })
+    }
+
+    /// Refreshes the keys periodically.
+    pub(super) async fn run(&self) {
+        let mut backoff = Backoff::new(self.first_backoff, self.max_backoff);
+        loop {
+            let keys = self.location.load().await.map(Arc::new);
+            self.cached.send_modify(|cached| {
+                cached.keys = keys.clone().ok().or(cached.keys.take());
+                cached.fetched_at = Instant::now();
+            });
+            if let Err(reason) = keys {
+                tracing::warn!("the keys at {URL} cannot be read: {reason}");
+                sleep(backoff.next_delay()).await;
+                continue;
+            }
+            backoff.reset();
+            let refresh_needed = async {
+                sleep(self.max_backoff).await;
+                self.refresh_needed.notified().await;
+            };
+            timeout(self.refresh, refresh_needed).await.ok();
+        }
+    }
+}

@@ -1,0 +1,125 @@
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use protocol::messages::fetch_response::PartitionData;
+use protocol::{ErrorCode, Records};
+use replica::{Divergence, FetchPosition, FromLeader, TakeError};
+use thiserror::Error;
+
+use crate::partition::{Directory, Partition, TruncateError};
+
+/// One partition's part of a fetch response.
+pub(super) struct PartitionResponse {
+    pub(super) partition: Arc<Partition>,
+    pub(super) position: FetchPosition,
+    pub(super) data: PartitionData,
+}
+
+/// An error applying a fetch response to a partition.
+#[derive(Debug, Error)]
+pub(super) enum ApplyError {
+    /// The leader has answered with an error.
+    #[error("the leader returned {}: {}", .0.name(), .0.message())]
+    Leader(ErrorCode),
+    #[error(transparent)]
+    Append(#[from] TakeError),
+    #[error(transparent)]
+    Truncate(#[from] TruncateError),
+}
+
+impl ApplyError {
+    /// Returns whether this is a transient metadata mismatch, normal during leader changes.
+    pub(super) fn is_transient(&self) -> bool {
+        let Self::Leader(code) = self else { return false };
+        matches!(
+            *code,
+            ErrorCode::NOT_LEADER_OR_FOLLOWER
+                | ErrorCode::FENCED_LEADER_EPOCH
+                | ErrorCode::UNKNOWN_LEADER_EPOCH
+                | ErrorCode::UNKNOWN_TOPIC_ID
+                | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+        )
+    }
+
+    pub(super) fn max_backoff(&self) -> Duration {
+        // The other side's metadata comes within a round trip or two.
+        if self.is_transient() { Duration::from_millis(50) } else { Duration::MAX }
+    }
+}
+
+/// Applies a response to its partitions, which fail independently. Blocks on disk.
+pub(super) fn apply_all(
+    responses: Vec<PartitionResponse>,
+    now_ms: i64,
+) -> Vec<(Arc<Partition>, Result<(), ApplyError>)> {
+    let mut moved: Vec<Arc<Directory>> = Vec::new();
+    let mut outcomes = Vec::with_capacity(responses.len());
+    for response in responses {
+        let partition = Arc::clone(&response.partition);
+        let applied = response.apply(now_ms);
+        if matches!(applied, Ok(true)) {
+            let directory = partition.directory();
+            if !moved.iter().any(|other| Arc::ptr_eq(other, &directory)) {
+                moved.push(directory);
+            }
+        }
+        outcomes.push((partition, applied.map(|_| ())));
+    }
+    // Deleted records must not come back when this node leads after a crash.
+    for directory in moved {
+        if let Err(error) = directory.log_dir.checkpoint() {
+            tracing::warn!(%error, "failed to write the checkpoint of log starts");
+        }
+    }
+    outcomes
+}
+
+impl PartitionResponse {
+    /// Returns whether the log's start has moved.
+    fn apply(self, now_ms: i64) -> Result<bool, ApplyError> {
+        let Self { partition, position, data } = self;
+        match ErrorCode(data.error_code) {
+            ErrorCode::NONE => {}
+            code @ ErrorCode::OFFSET_OUT_OF_RANGE => {
+                let truncation = partition.out_of_range(&position, data.log_start_offset);
+                let truncation = truncation.ok_or(ApplyError::Leader(code))?;
+                partition.truncate(&truncation, now_ms)?;
+                return Ok(true);
+            }
+            code => return Err(ApplyError::Leader(code)),
+        }
+        if data.diverging_epoch.end_offset >= 0 {
+            let (epoch, end_offset) = (data.diverging_epoch.epoch, data.diverging_epoch.end_offset);
+            let divergence = Divergence { epoch, end_offset };
+            if let Some(truncation) = partition.diverged(&position, divergence) {
+                partition.truncate(&truncation, now_ms)?;
+            }
+            return Ok(false);
+        }
+        let records = match data.records {
+            Records::Bytes(bytes) => bytes,
+            // Only outgoing responses use segments.
+            Records::Null | Records::Segments(_) => Bytes::new(),
+        };
+        let response = FromLeader {
+            position,
+            high_watermark: data.high_watermark,
+            log_start_offset: data.log_start_offset,
+            records,
+        };
+        let error = match partition.append_as_follower(&response, now_ms) {
+            Ok(applied) => return Ok(applied.start_moved),
+            Err(error) => error,
+        };
+        let (TakeError::BeforeStart { start } | TakeError::MissedDeletions { start }) = error
+        else {
+            return Err(error.into());
+        };
+        if let Some(truncation) = partition.out_of_range(&position, start) {
+            tracing::info!(%partition, "{error}");
+            partition.truncate(&truncation, now_ms)?;
+        }
+        Ok(true)
+    }
+}

@@ -1,0 +1,104 @@
+//! Adjusts the `min.insync.replicas` override of `__transaction_state` when its replication factor
+//! changes, which nothing else would do.
+
+use quorum::MetadataImage;
+use quorum::controller::ConfigOp;
+use quorum::image::TopicImage;
+use quorum::record::ConfigResource;
+use transactions::TRANSACTIONS_TOPIC;
+
+use super::Safety;
+use super::actions::{ActionError, set_config};
+use crate::config::Configs;
+use crate::transactions::{TRANSACTIONS_MIN_ISR, transactions_min_isr};
+
+const MIN_ISR: &str = "min.insync.replicas";
+
+/// Returns an error if the replication factor would be below the topic's minimum ISR.
+///
+/// The override on `__transaction_state` dates from its creation. Administrators change the broker
+/// config instead, as for other topics.
+pub(super) fn check_replication_factor(
+    configs: &Configs,
+    image: &MetadataImage,
+    topic: &TopicImage,
+    replicas: usize,
+) -> Option<String> {
+    let mut min = configs.topic_long(image, topic, MIN_ISR);
+    let mut remedy = "lower it first".to_owned();
+    if *topic.name == *TRANSACTIONS_TOPIC {
+        let (key, configured) = if configs.is_static(TRANSACTIONS_MIN_ISR) {
+            (TRANSACTIONS_MIN_ISR, configs.static_long(TRANSACTIONS_MIN_ISR))
+        } else {
+            let configured = configs.topic_default(image, MIN_ISR);
+            (MIN_ISR, configured.trim().parse().unwrap_or(min))
+        };
+        min = min.min(configured);
+        remedy = format!("lower {key} in the brokers' configuration first");
+    }
+    i64::try_from(replicas).is_ok_and(|replicas| replicas < min).then(|| {
+        format!(
+            "topic {} has min.insync.replicas={min}: with fewer replicas ({replicas}), records would be acknowledged with fewer copies \
+             than that; {remedy}",
+            topic.name
+        )
+    })
+}
+
+/// Raises the minimum ISR before replicas are added.
+pub(super) async fn raise(
+    safety: &Safety,
+    topic: &TopicImage,
+    replicas: usize,
+) -> Result<(), ActionError> {
+    let fewest = topic.iter().map(|(_, partition)| partition.target_replicas().len()).min();
+    let Some(fewest) = fewest.filter(|fewest| *fewest < replicas) else { return Ok(()) };
+    if *topic.name != *TRANSACTIONS_TOPIC {
+        return Ok(());
+    }
+    let configs = &safety.cluster.configs;
+    let current = configs.topic_long(&safety.cluster.image(), topic, MIN_ISR);
+    let Some(adjusted) =
+        adjusted(current, |replicas| transactions_min_isr(configs, replicas), (fewest, replicas))
+    else {
+        return Ok(());
+    };
+    let resource = ConfigResource::Topic(topic.name.to_string());
+    set_config(safety, resource, MIN_ISR, ConfigOp::Set(adjusted.to_string())).await
+}
+
+/// Returns the new minimum. A value above the default for the old replica count was set by an
+/// administrator.
+fn adjusted(
+    current: i64,
+    default_for: impl Fn(usize) -> i64,
+    (before, after): (usize, usize),
+) -> Option<i64> {
+    let adjusted = default_for(after);
+    (current < adjusted || (current > adjusted && current == default_for(before)))
+        .then_some(adjusted)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn minimum_follows_replication_factor() {
+        let default_for = |replicas: usize| if replicas == 2 { 1 } else { 2 };
+        for (current, before, after, expected) in [
+            (2, 1, 3, None),
+            (2, 1, 2, Some(1)),
+            (1, 2, 3, Some(2)),
+            (1, 1, 3, Some(2)),
+            (3, 2, 3, None),
+            (2, 3, 5, None),
+        ] {
+            assert_eq!(
+                adjusted(current, default_for, (before, after)),
+                expected,
+                "{current}, {before} to {after}"
+            );
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! Locks the data directory and reserves space for metadata.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use storage::{Disk, LogDir, LogDirError, Reserve};
+use tokio_util::sync::CancellationToken;
+
+use crate::partition::LogDirGate;
+
+/// Reserves metadata space for roughly ten thousand partition changes.
+const RESERVE_FILE: &str = "metadata.reserve";
+const RESERVE_BYTES: u64 = 4 << 20;
+/// Number of attempts to lock the directory, and the delay between them.
+const LOCK_ATTEMPTS: u32 = 100;
+const LOCK_RETRY_DELAY: Duration = Duration::from_millis(100);
+
+/// Opens the directory, waiting for its lock. A force-deleted pod's process may still be running,
+/// and each failed start would lengthen CrashLoopBackOff.
+pub(super) fn lock_dir(
+    disk: &Arc<dyn Disk>,
+    dir: &Path,
+    stop: &CancellationToken,
+) -> Result<LogDir, LogDirError> {
+    let mut attempts = 0;
+    loop {
+        match LogDir::open(Arc::clone(disk), dir) {
+            Err(LogDirError::Locked { .. }) if attempts < LOCK_ATTEMPTS && !stop.is_cancelled() => {
+                if attempts == 0 {
+                    tracing::warn!(
+                        "{} is in use by another process; waiting {:?} for it to end",
+                        dir.display(),
+                        LOCK_RETRY_DELAY * LOCK_ATTEMPTS
+                    );
+                }
+                attempts += 1;
+                std::thread::sleep(LOCK_RETRY_DELAY);
+            }
+            opened => return opened,
+        }
+    }
+}
+
+/// Reserves disk space for metadata.
+pub(super) fn reserve(disk: &Arc<dyn Disk>, dir: &Path, gate: &Arc<LogDirGate>) -> Arc<Reserve> {
+    let gate = Arc::clone(gate);
+    let path = dir.join(RESERVE_FILE);
+    Reserve::open(
+        Arc::clone(disk),
+        &path,
+        RESERVE_BYTES,
+        Box::new(move |error| gate.report_error(error)),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicU32, Ordering};
+
+    use storage::OsDisk;
+    use storage::testing::{Call, HookedDisk};
+
+    use super::*;
+
+    #[test]
+    fn stop_cancels_wait_for_directory_lock() {
+        let dir = tempfile::tempdir().unwrap();
+        let _other = LogDir::open(Arc::new(OsDisk), dir.path()).unwrap();
+        let stop = CancellationToken::new();
+        let attempts = Arc::new(AtomicU32::new(0));
+        let (stops, counted) = (stop.clone(), Arc::clone(&attempts));
+        let disk: Arc<dyn Disk> = HookedDisk::new(move |call, _| {
+            if call == Call::Open && counted.fetch_add(1, Ordering::Relaxed) == 2 {
+                stops.cancel();
+            }
+            Ok(())
+        });
+        let locked = lock_dir(&disk, dir.path(), &stop);
+        assert!(matches!(locked, Err(LogDirError::Locked { .. })), "{locked:?}");
+        assert_eq!(attempts.load(Ordering::Relaxed), 3);
+    }
+}
