@@ -34,7 +34,7 @@ impl BodyDeadline {
 }
 
 /// Wraps `body` so that it fails at `deadline`. Marks `state` as waiting during reads.
-pub(crate) fn in_time(body: Incoming, deadline: BodyDeadline, state: State) -> Body {
+pub(crate) fn with_deadline(body: Incoming, deadline: BodyDeadline, state: State) -> Body {
     if body.is_end_stream() {
         return Body::empty();
     }

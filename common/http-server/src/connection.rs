@@ -17,31 +17,32 @@ use tower::Service;
 use crate::body::{self, BodyDeadline};
 use crate::state::State;
 use crate::stream::Stream;
-use crate::tls::Caller;
+use crate::tls::Peer;
 
 /// Serves `stream` until the client disconnects or `shutdown` fires.
 pub(crate) async fn serve(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    caller: Option<Caller>,
+    peer: Option<Peer>,
     router: Router,
     request_timeout: Duration,
     state: State,
     shutdown: CancellationToken,
 ) {
     let stream = Stream::new(stream, state.clone(), request_timeout);
-    let unwritten = stream.unwritten.clone();
+    let pending_receipt = stream.pending_receipt.clone();
     let handle = service_fn(move |mut request: Request<Incoming>| {
-        if let Some(caller) = &caller {
-            request.extensions_mut().insert(caller.clone());
+        if let Some(peer) = &peer {
+            request.extensions_mut().insert(peer.clone());
         }
         let deadline = BodyDeadline::after(request_timeout);
         request.extensions_mut().insert(deadline.clone());
-        let (mut router, state, unwritten) = (router.clone(), state.clone(), unwritten.clone());
+        let (mut router, state, pending_receipt) =
+            (router.clone(), state.clone(), pending_receipt.clone());
         async move {
             let _handling = state.handling();
-            let whole = |sent| body::in_time(sent, deadline, state.clone());
-            let Ok(mut response) = router.call(request.map(whole)).await;
-            unwritten.begin(&mut response);
+            let with_deadline = |incoming| body::with_deadline(incoming, deadline, state.clone());
+            let Ok(mut response) = router.call(request.map(with_deadline)).await;
+            pending_receipt.begin(&mut response);
             Ok::<_, Infallible>(response)
         }
     });

@@ -14,12 +14,12 @@ pub(crate) struct Connections {
     /// The oldest first.
     open: VecDeque<(AbortHandle, State)>,
     /// Notified when a connection starts waiting for its client.
-    waits: Arc<Notify>,
+    idle: Arc<Notify>,
 }
 
 impl Connections {
     /// Waits until fewer than `limit` connections are open.
-    pub(crate) async fn free_space(&mut self, limit: usize) {
+    pub(crate) async fn make_capacity(&mut self, limit: usize) {
         loop {
             while self.tasks.try_join_next().is_some() {}
             self.open.retain(|(task, _)| !task.is_finished());
@@ -32,14 +32,14 @@ impl Connections {
             }
             tokio::select! {
                 _ = self.tasks.join_next() => {}
-                () = self.waits.notified() => {}
+                () = self.idle.notified() => {}
             }
         }
     }
 
     /// Closes the oldest connection waiting for its client. Returns `false` if all are busy.
     fn close_oldest(&mut self) -> bool {
-        let oldest = self.open.iter().position(|(_, state)| state.may_close());
+        let oldest = self.open.iter().position(|(_, state)| state.is_evictable());
         let Some((task, _)) = oldest.and_then(|oldest| self.open.remove(oldest)) else {
             return false;
         };
@@ -51,18 +51,18 @@ impl Connections {
     where
         F: Future<Output = ()> + Send + 'static,
     {
-        let state = State::new(Arc::clone(&self.waits));
+        let state = State::new(Arc::clone(&self.idle));
         let task = self.tasks.spawn(serve(state.clone()));
         self.open.push_back((task, state));
     }
 
     /// Waits for requests in progress and closes the other connections.
-    pub(crate) async fn end(mut self) {
+    pub(crate) async fn shutdown(mut self) {
         loop {
             while self.close_oldest() {}
             tokio::select! {
                 ended = self.tasks.join_next() => if ended.is_none() { return },
-                () = self.waits.notified() => {}
+                () = self.idle.notified() => {}
             }
         }
     }

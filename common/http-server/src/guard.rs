@@ -61,10 +61,10 @@ impl Guard {
     /// # Errors
     /// When the request must not reach the API.
     pub fn check(&self, method: &Method, headers: &HeaderMap) -> Result<(), Forbidden> {
-        let of = |name| {
+        let header_text = |name| {
             headers.get(name).map(|value: &HeaderValue| String::from_utf8_lossy(value.as_bytes()))
         };
-        let (authority, origin) = (of(header::HOST), of(header::ORIGIN));
+        let (authority, origin) = (header_text(header::HOST), header_text(header::ORIGIN));
         let (authority, origin) = (authority.as_deref(), origin.as_deref());
         let foreign = origin.filter(|origin| {
             origin.split_once("://").is_none_or(|(_, rest)| Some(rest) != authority)
@@ -75,7 +75,7 @@ impl Guard {
         }
         if let Some(authority) = authority
             && (self.is_local || origin.is_some())
-            && !self.is_known(host(authority))
+            && !self.is_trusted(host(authority))
         {
             return Err(Forbidden::Host(authority.to_owned()));
         }
@@ -93,7 +93,7 @@ impl Guard {
     }
 
     /// Returns whether `host` is an IP address or a trusted name.
-    fn is_known(&self, host: &str) -> bool {
+    fn is_trusted(&self, host: &str) -> bool {
         let name = host.to_ascii_lowercase();
         let last = name.rsplit('.').next().unwrap_or_default();
         host.parse::<IpAddr>().is_ok()

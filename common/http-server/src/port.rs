@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 use crate::Limits;
 use crate::connection;
 use crate::connections::Connections;
-use crate::tls::Caller;
+use crate::tls::Peer;
 
 /// Backoff after an accept runs out of descriptors or memory, to avoid a busy loop.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
@@ -27,9 +27,9 @@ pub async fn serve(
     shutdown: CancellationToken,
 ) {
     let identify = |stream: TcpStream| {
-        ready(stream.peer_addr().map(|peer| {
-            let address = peer.ip().to_canonical();
-            (stream, Some(Caller { address, is_encrypted: false, certificate: None }))
+        ready(stream.peer_addr().map(|socket_addr| {
+            let address = socket_addr.ip().to_canonical();
+            (stream, Some(Peer { address, is_encrypted: false, certificate: None }))
         }))
     };
     accept_all(listener, identify, router, limits, shutdown).await;
@@ -51,7 +51,7 @@ pub async fn serve_secured<S, H>(
     accept_all(listener, handshake, router, limits, shutdown).await;
 }
 
-/// Like [`serve_secured`], and attaches the handshake's [`Caller`] to each request.
+/// Like [`serve_secured`], and attaches the handshake's [`Peer`] to each request.
 pub(crate) async fn accept_all<S, H>(
     listener: TcpListener,
     handshake: impl Fn(TcpStream) -> H,
@@ -60,7 +60,7 @@ pub(crate) async fn accept_all<S, H>(
     shutdown: CancellationToken,
 ) where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    H: Future<Output = io::Result<(S, Option<Caller>)>> + Send + 'static,
+    H: Future<Output = io::Result<(S, Option<Peer>)>> + Send + 'static,
 {
     let mut connections = Connections::default();
     while let Some(accepted) = shutdown.run_until_cancelled(listener.accept()).await {
@@ -72,7 +72,10 @@ pub(crate) async fn accept_all<S, H>(
                 continue;
             }
         };
-        if shutdown.run_until_cancelled(connections.free_space(limits.connections)).await.is_none()
+        if shutdown
+            .run_until_cancelled(connections.make_capacity(limits.connections))
+            .await
+            .is_none()
         {
             break;
         }
@@ -82,9 +85,9 @@ pub(crate) async fn accept_all<S, H>(
         let (router, shutdown) = (router.clone(), shutdown.clone());
         connections.add(|state| async move {
             match shutdown.run_until_cancelled(secured).await {
-                Some(Ok(Ok((stream, caller)))) => {
+                Some(Ok(Ok((stream, peer)))) => {
                     let timeout = limits.request_timeout;
-                    connection::serve(stream, caller, router, timeout, state, shutdown).await;
+                    connection::serve(stream, peer, router, timeout, state, shutdown).await;
                 }
                 Some(Ok(Err(error))) => tracing::debug!(%error, "a handshake failed"),
                 Some(Err(_)) => tracing::debug!("a handshake took too long"),
@@ -93,5 +96,5 @@ pub(crate) async fn accept_all<S, H>(
         });
     }
     drop(listener);
-    connections.end().await;
+    connections.shutdown().await;
 }

@@ -19,9 +19,9 @@ pub fn is_written(response: &mut Response) -> impl Future<Output = bool> + Send 
 
 /// The receipt of the response that a connection is writing.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Unwritten(Arc<Mutex<Option<Receipt>>>);
+pub(crate) struct PendingReceipt(Arc<Mutex<Option<Receipt>>>);
 
-impl Unwritten {
+impl PendingReceipt {
     pub(crate) fn begin(&self, response: &mut Response) {
         *self.0.lock() = response.extensions_mut().remove();
     }

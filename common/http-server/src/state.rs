@@ -9,30 +9,30 @@ use tokio::sync::Notify;
 const WAITING: u8 = 0;
 const HANDLING: u8 = 1;
 /// Writing a response.
-const ANSWERING: u8 = 2;
+const RESPONDING: u8 = 2;
 
 /// Current activity of a connection.
 #[derive(Clone, Debug)]
 pub(crate) struct State {
-    now: Arc<AtomicU8>,
+    activity: Arc<AtomicU8>,
     /// Wakes the port when one of its connections begins to wait.
-    waits: Arc<Notify>,
+    idle: Arc<Notify>,
 }
 
 impl State {
-    pub(crate) fn new(waits: Arc<Notify>) -> State {
-        State { now: Arc::new(AtomicU8::new(WAITING)), waits }
+    pub(crate) fn new(idle: Arc<Notify>) -> State {
+        State { activity: Arc::new(AtomicU8::new(WAITING)), idle }
     }
 
     /// Returns whether closing the connection would leave no complete request unanswered.
-    pub(crate) fn may_close(&self) -> bool {
-        self.now.load(Ordering::Relaxed) == WAITING
+    pub(crate) fn is_evictable(&self) -> bool {
+        self.activity.load(Ordering::Relaxed) == WAITING
     }
 
     /// Marks the connection as handling a request until the guard is dropped.
     pub(crate) fn handling(&self) -> Guard {
         self.set(HANDLING);
-        Guard { state: self.clone(), next: ANSWERING }
+        Guard { state: self.clone(), next: RESPONDING }
     }
 
     /// Marks the connection as waiting for the body until the guard is dropped.
@@ -44,15 +44,15 @@ impl State {
     /// Records that all output has been written.
     pub(crate) fn flushed(&self) {
         let relaxed = Ordering::Relaxed;
-        if self.now.compare_exchange(ANSWERING, WAITING, relaxed, relaxed).is_ok() {
-            self.waits.notify_one();
+        if self.activity.compare_exchange(RESPONDING, WAITING, relaxed, relaxed).is_ok() {
+            self.idle.notify_one();
         }
     }
 
     fn set(&self, state: u8) {
-        self.now.store(state, Ordering::Relaxed);
+        self.activity.store(state, Ordering::Relaxed);
         if state == WAITING {
-            self.waits.notify_one();
+            self.idle.notify_one();
         }
     }
 }

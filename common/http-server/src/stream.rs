@@ -9,13 +9,13 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 
-use crate::receipt::Unwritten;
+use crate::receipt::PendingReceipt;
 use crate::state::State;
 
 pub(crate) struct Stream<S> {
     stream: S,
     state: State,
-    pub(crate) unwritten: Unwritten,
+    pub(crate) pending_receipt: PendingReceipt,
     write_timeout: Duration,
     /// Deadline of a stalled write.
     deadline: Option<Pin<Box<Sleep>>>,
@@ -23,11 +23,17 @@ pub(crate) struct Stream<S> {
 
 impl<S: AsyncWrite + Unpin> Stream<S> {
     pub(crate) fn new(stream: S, state: State, write_timeout: Duration) -> Self {
-        Stream { stream, state, unwritten: Unwritten::default(), write_timeout, deadline: None }
+        Stream {
+            stream,
+            state,
+            pending_receipt: PendingReceipt::default(),
+            write_timeout,
+            deadline: None,
+        }
     }
 
     /// Returns a write's result, or a timeout if the client has stopped reading.
-    fn in_time<T>(
+    fn with_deadline<T>(
         &mut self,
         cx: &mut Context<'_>,
         written: Poll<io::Result<T>>,
@@ -60,7 +66,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Stream<S> {
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.stream).poll_write(cx, bytes);
-        self.in_time(cx, written)
+        self.with_deadline(cx, written)
     }
 
     fn poll_write_vectored(
@@ -69,7 +75,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Stream<S> {
         parts: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.stream).poll_write_vectored(cx, parts);
-        self.in_time(cx, written)
+        self.with_deadline(cx, written)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -79,8 +85,8 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Stream<S> {
     /// The server flushes when it has nothing left to write.
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let flushed = Pin::new(&mut self.stream).poll_flush(cx);
-        ready!(self.in_time(cx, flushed))?;
-        self.unwritten.flushed();
+        ready!(self.with_deadline(cx, flushed))?;
+        self.pending_receipt.flushed();
         self.state.flushed();
         Poll::Ready(Ok(()))
     }

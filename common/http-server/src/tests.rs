@@ -15,8 +15,8 @@ use crate::{Limits, serve, serve_secured};
 static LARGE: [u8; 16 << 20] = [b'x'; 16 << 20];
 /// Longer than any test takes.
 const NEVER: Duration = Duration::from_secs(3_600);
-const HALF_A_HEADER: &str = "GET / HTTP/1.1\r\nHost:";
-const HALF_A_BODY: &str = "POST /length HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n12345";
+const PARTIAL_HEADER: &str = "GET / HTTP/1.1\r\nHost:";
+const PARTIAL_BODY: &str = "POST /length HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n12345";
 
 async fn port(connections: usize, request_timeout: Duration) -> (SocketAddr, DropGuard) {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
@@ -39,28 +39,28 @@ async fn send(address: SocketAddr, text: &str) -> TcpStream {
 }
 
 /// Reads until the server closes or resets the connection.
-async fn rest(mut stream: TcpStream) -> String {
-    let mut answer = Vec::new();
-    stream.read_to_end(&mut answer).await.ok();
-    String::from_utf8(answer).unwrap()
+async fn read_to_end(mut stream: TcpStream) -> String {
+    let mut response = Vec::new();
+    stream.read_to_end(&mut response).await.ok();
+    String::from_utf8(response).unwrap()
 }
 
-async fn is_served(address: SocketAddr) {
+async fn assert_served(address: SocketAddr) {
     let request = "GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
-    let answer = rest(send(address, request).await).await;
-    assert!(answer.starts_with("HTTP/1.1 200") && answer.ends_with("ok"), "{answer}");
+    let response = read_to_end(send(address, request).await).await;
+    assert!(response.starts_with("HTTP/1.1 200") && response.ends_with("ok"), "{response}");
 }
 
 #[tokio::test]
-async fn a_port_full_of_half_sent_requests_answers_the_next_one() {
-    for half in [HALF_A_HEADER, HALF_A_BODY] {
+async fn serves_new_request_when_full_of_partial_requests() {
+    for partial in [PARTIAL_HEADER, PARTIAL_BODY] {
         let (address, _running) = port(2, NEVER).await;
-        let mut half_sent = Vec::new();
+        let mut stalled = Vec::new();
         for _ in 0..20 {
-            half_sent.push(send(address, half).await);
+            stalled.push(send(address, partial).await);
         }
-        is_served(address).await;
-        assert_eq!(rest(half_sent.remove(0)).await, "", "the oldest was closed");
+        assert_served(address).await;
+        assert_eq!(read_to_end(stalled.remove(0)).await, "", "the oldest was closed");
     }
 }
 
@@ -80,15 +80,15 @@ async fn stalled_handshake_does_not_block_other_clients() {
         silent.push(send(address, "").await);
     }
     let request = "!GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
-    let answer = rest(send(address, request).await).await;
-    assert!(answer.ends_with("ok"), "{answer}");
+    let response = read_to_end(send(address, request).await).await;
+    assert!(response.ends_with("ok"), "{response}");
 }
 
 #[tokio::test]
 async fn evicts_idle_connection() {
     let (address, _running) = port(1, NEVER).await;
     let _kept = send(address, "GET / HTTP/1.1\r\nHost: x\r\n\r\n").await;
-    is_served(address).await;
+    assert_served(address).await;
 }
 
 #[tokio::test]
@@ -97,9 +97,9 @@ async fn finishes_response_before_eviction() {
     let request = "GET /large HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
     let large = send(address, request).await;
     large.readable().await.unwrap();
-    let next = tokio::spawn(is_served(address));
-    let answer = rest(large).await;
-    assert!(answer.len() > LARGE.len(), "{}", answer.len());
+    let next = tokio::spawn(assert_served(address));
+    let response = read_to_end(large).await;
+    assert!(response.len() > LARGE.len(), "{}", response.len());
     next.await.unwrap();
 }
 
@@ -108,7 +108,7 @@ async fn evicts_client_that_stops_reading() {
     let (address, _running) = port(1, Duration::from_millis(50)).await;
     let large = send(address, "GET /large HTTP/1.1\r\nHost: x\r\n\r\n").await;
     large.readable().await.unwrap();
-    is_served(address).await;
+    assert_served(address).await;
 }
 
 #[tokio::test]
@@ -118,9 +118,10 @@ async fn partial_requests_do_not_block_shutdown() {
     let shutdown = CancellationToken::new();
     let limits = Limits { connections: 2, request_timeout: NEVER };
     let served = tokio::spawn(serve(listener, Router::new(), limits, shutdown.clone()));
-    let _half_sent = send(address, HALF_A_HEADER).await;
+    let _stalled = send(address, PARTIAL_HEADER).await;
     // The port accepts in order: the first one is open when the second one is answered.
-    rest(send(address, "GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").await).await;
+    read_to_end(send(address, "GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").await)
+        .await;
     shutdown.cancel();
     served.await.unwrap();
 }
@@ -128,12 +129,12 @@ async fn partial_requests_do_not_block_shutdown() {
 #[tokio::test]
 async fn incomplete_request_times_out() {
     let (address, _running) = port(10, Duration::from_millis(50)).await;
-    assert_eq!(rest(send(address, HALF_A_HEADER).await).await, "");
-    let answer = rest(send(address, HALF_A_BODY).await).await;
-    assert!(answer.starts_with("HTTP/1.1 400"), "{answer}");
+    assert_eq!(read_to_end(send(address, PARTIAL_HEADER).await).await, "");
+    let response = read_to_end(send(address, PARTIAL_BODY).await).await;
+    assert!(response.starts_with("HTTP/1.1 400"), "{response}");
     let whole = "POST /length HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\n12345";
-    let answer = rest(send(address, whole).await).await;
-    assert!(answer.ends_with("\r\n\r\n5"), "{answer}");
+    let response = read_to_end(send(address, whole).await).await;
+    assert!(response.ends_with("\r\n\r\n5"), "{response}");
 }
 
 #[tokio::test]
@@ -141,8 +142,8 @@ async fn does_not_evict_request_in_progress() {
     let (address, _running) = port(2, NEVER).await;
     let mut slow = send(address, "GET /slow HTTP/1.1\r\nHost: x\r\n\r\n").await;
     for _ in 0..5 {
-        is_served(address).await;
-        drop(send(address, HALF_A_HEADER).await);
+        assert_served(address).await;
+        drop(send(address, PARTIAL_HEADER).await);
     }
     let error = slow.try_read(&mut [0]).expect_err("neither an answer nor an end");
     assert_eq!(error.kind(), std::io::ErrorKind::WouldBlock);

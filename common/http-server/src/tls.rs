@@ -14,7 +14,7 @@ use crate::{Limits, port};
 
 /// Client identity established by the connection.
 #[derive(Clone, Debug)]
-pub(crate) struct Caller {
+pub(crate) struct Peer {
     pub(crate) address: IpAddr,
     pub(crate) is_encrypted: bool,
     /// The principal of a certificate that the port trusts.
@@ -55,8 +55,8 @@ impl Https {
                 let address = tcp.peer_addr()?.ip().to_canonical();
                 let accepted = acceptor.accept(tcp).await.map_err(io::Error::other)?;
                 let is_encrypted = accepted.stream.as_plain().is_none();
-                let caller = Caller { address, is_encrypted, certificate: accepted.principal };
-                Ok((accepted.stream, Some(caller)))
+                let peer = Peer { address, is_encrypted, certificate: accepted.principal };
+                Ok((accepted.stream, Some(peer)))
             }
         };
         port::accept_all(listener, handshake, router, limits, shutdown).await;

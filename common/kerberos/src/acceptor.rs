@@ -6,11 +6,11 @@ use security::short_names::ShortNames;
 use crate::encoding::{Value, integer, message, time};
 use crate::key::{Key, Usage, random_number};
 use crate::messages::{
-    AP_REP, AP_REP_SECRET, AP_REQ, AUTHENTICATOR, GSS_CHECKSUM, GSS_FLAGS_AT, GSS_MUTUAL,
-    MUTUAL_REQUIRED, TICKET, TICKET_SECRET, VERSION, exact_time, framed, unframed,
+    AP_REP, AP_REQ, AUTHENTICATOR, ENC_AP_REP_PART, ENC_TICKET_PART, GSS_CHECKSUM, GSS_FLAGS_AT,
+    GSS_MUTUAL, MUTUAL_REQUIRED, TICKET, VERSION, exact_time, framed, unframed,
 };
 use crate::negotiation::Negotiation;
-use crate::wrap::Wrapping;
+use crate::wrap::WrapContext;
 use crate::{KerberosError, Keytab, Name, Replays, SECOND};
 
 /// The flag of a postdated ticket that the KDC has not validated.
@@ -37,31 +37,31 @@ pub struct Accepted {
     seen: (Vec<u8>, i64, i64),
     /// The AP-REP, if the client has asked for it.
     reply: Option<Vec<u8>>,
-    wrapping: Wrapping,
+    wrap_context: WrapContext,
 }
 
 impl Service<'_> {
     /// Validates a client's initial token.
     pub fn accept(&self, token: &[u8], now: i64) -> Result<Accepted, Refusal> {
-        let unnamed = |error| refusal("", &error);
-        let request = unframed(AP_REQ, token).map_err(unnamed)?;
-        let secret = self.open_ticket(request).map_err(unnamed)?;
-        let ticket = Value::first(&secret).and_then(|of| of.message(TICKET_SECRET));
-        let ticket = ticket.map_err(unnamed)?;
-        let client = Name::read(ticket, 2).map_err(unnamed)?;
+        let anonymous = |error| rejection("", &error);
+        let request = unframed(AP_REQ, token).map_err(anonymous)?;
+        let secret = self.open_ticket(request).map_err(anonymous)?;
+        let ticket = Value::first(&secret).and_then(|value| value.message(ENC_TICKET_PART));
+        let ticket = ticket.map_err(anonymous)?;
+        let client = Name::read(ticket, 2).map_err(anonymous)?;
         let name = client.to_string();
         let user = self.names.name_of(&client.components, &client.realm);
-        let user = user.map_err(|why| Refusal::new(&name, why))?;
+        let user = user.map_err(|reason| Refusal::new(&name, reason))?;
         let checked = self.check_lifetime(ticket, now);
         let accepted =
             checked.and_then(|()| self.authenticate(request, ticket, (client, user), now));
-        accepted.map_err(|error| refusal(&name, &error))
+        accepted.map_err(|error| rejection(&name, &error))
     }
 
     fn open_ticket(&self, request: Value<'_>) -> Result<Vec<u8>, KerberosError> {
         let ticket = request.field(3)?.message(TICKET)?;
         let service = Name::read(ticket, 1)?;
-        if !service.is_like(self.keytab.name()) {
+        if !service.eq_ignore_case(self.keytab.name()) {
             return Err(KerberosError::OtherService(service.to_string()));
         }
         self.keytab.open(Usage::Ticket, ticket.field(3)?)
@@ -93,9 +93,9 @@ impl Service<'_> {
         if Name::read(authenticator, 1)? != client {
             return Err(KerberosError::Malformed("the authenticator names another client"));
         }
-        let made = exact_time(authenticator.field(5)?, authenticator.field(4)?)?;
-        if (made - now).abs() > self.skew {
-            return Err(KerberosError::ClockSkew(((made - now) / SECOND).unsigned_abs()));
+        let timestamp = exact_time(authenticator.field(5)?, authenticator.field(4)?)?;
+        if (timestamp - now).abs() > self.skew {
+            return Err(KerberosError::ClockSkew(((timestamp - now) / SECOND).unsigned_abs()));
         }
         let is_mutual = gss_flags(authenticator)? & GSS_MUTUAL != 0
             || request.field(2)?.flags()? & MUTUAL_REQUIRED != 0;
@@ -105,20 +105,21 @@ impl Service<'_> {
             let key = authenticator.optional(6)?.map_or_else(|| Ok(session.clone()), Key::read)?;
             (key, authenticator.optional(7)?.map_or(Ok(0), Value::integer)? as u32)
         };
-        let wrapping = Wrapping { key, is_acceptor: true, is_acceptors_key: is_mutual, sequence };
-        let reply = is_mutual.then(|| reply(&session, made, &wrapping)).transpose()?;
-        let seen = (sealed.field(2)?.octets()?.to_vec(), made, now - self.skew - SECOND);
-        Ok(Accepted { client, user, seen, reply, wrapping })
+        let wrap_context =
+            WrapContext { key, is_acceptor: true, has_acceptor_subkey: is_mutual, sequence };
+        let reply = is_mutual.then(|| reply(&session, timestamp, &wrap_context)).transpose()?;
+        let seen = (sealed.field(2)?.octets()?.to_vec(), timestamp, now - self.skew - SECOND);
+        Ok(Accepted { client, user, seen, reply, wrap_context })
     }
 }
 
 impl Accepted {
     /// Records the token in `replays` and returns the response.
     pub fn answer(self, replays: &mut Replays) -> Result<Step, Refusal> {
-        let (authenticator, made, oldest) = self.seen;
-        let admitted = replays.admit(&self.client, &authenticator, made, oldest);
-        admitted.map_err(|error| refusal(&self.client.to_string(), &error))?;
-        let negotiation = Box::new(Negotiation::new(Proved::user(&self.user), self.wrapping));
+        let (authenticator, timestamp, oldest) = self.seen;
+        let admitted = replays.admit(&self.client, &authenticator, timestamp, oldest);
+        admitted.map_err(|error| rejection(&self.client.to_string(), &error))?;
+        let negotiation = Box::new(Negotiation::new(Proved::user(&self.user), self.wrap_context));
         match self.reply {
             Some(reply) => Ok(Step::Continue(ServerExchange::continued(negotiation), reply)),
             None => negotiation.step(&[]),
@@ -135,18 +136,18 @@ fn gss_flags(authenticator: Value<'_>) -> Result<u8, KerberosError> {
 }
 
 /// Builds the AP-REP, which proves that the broker decrypted the ticket.
-fn reply(session: &Key, made: i64, own: &Wrapping) -> Result<Vec<u8>, KerberosError> {
+fn reply(session: &Key, timestamp: i64, context: &WrapContext) -> Result<Vec<u8>, KerberosError> {
     let secret = [
-        (0, time(made)?),
-        (1, integer(made % SECOND)),
-        (2, own.key.encode()),
-        (3, integer(own.sequence.into())),
+        (0, time(timestamp)?),
+        (1, integer(timestamp % SECOND)),
+        (2, context.key.encode()),
+        (3, integer(context.sequence.into())),
     ];
-    let sealed = session.seal(Usage::ServiceReply, &message(AP_REP_SECRET, &secret))?;
+    let sealed = session.seal(Usage::ApReply, &message(ENC_AP_REP_PART, &secret))?;
     let reply = [(0, integer(VERSION)), (1, integer(AP_REP.into())), (2, sealed)];
     Ok(framed(AP_REP, &message(AP_REP, &reply)))
 }
 
-fn refusal(user: &str, error: &KerberosError) -> Refusal {
+fn rejection(user: &str, error: &KerberosError) -> Refusal {
     Refusal { is_temporary: error.is_temporary(), ..Refusal::new(user, error) }
 }

@@ -67,7 +67,7 @@ impl Conf {
 
     /// Returns the `host:port` of each KDC of `realm`.
     pub fn kdcs(&self, realm: &str) -> Vec<String> {
-        self.kdcs.iter().filter(|(of, _)| of == realm).map(|(_, at)| at.clone()).collect()
+        self.kdcs.iter().filter(|(name, _)| name == realm).map(|(_, at)| at.clone()).collect()
     }
 }
 

@@ -21,7 +21,7 @@ const MALFORMED: KerberosError =
 /// One value, with its tag and length.
 #[derive(Clone, Copy)]
 pub(crate) struct Value<'a> {
-    pub(crate) whole: &'a [u8],
+    pub(crate) encoded: &'a [u8],
     content: &'a [u8],
 }
 
@@ -31,12 +31,12 @@ impl<'a> Value<'a> {
         let mut reader = SliceReader::new(bytes).map_err(|_| MALFORMED)?;
         let content = AnyRef::decode(&mut reader).map_err(|_| MALFORMED)?.value();
         let length = usize::try_from(reader.position()).map_err(|_| MALFORMED)?;
-        Ok(Self { whole: bytes.get(..length).ok_or(MALFORMED)?, content })
+        Ok(Self { encoded: bytes.get(..length).ok_or(MALFORMED)?, content })
     }
 
     /// Returns the content if the value has `tag`.
     pub(crate) fn content(self, tag: u8) -> Result<&'a [u8], KerberosError> {
-        if self.whole.first() == Some(&tag) { Ok(self.content) } else { Err(MALFORMED) }
+        if self.encoded.first() == Some(&tag) { Ok(self.content) } else { Err(MALFORMED) }
     }
 
     /// Returns the sequence inside a message of type `number`.
@@ -49,7 +49,7 @@ impl<'a> Value<'a> {
         let (mut rest, mut items) = (self.content(SEQUENCE)?, Vec::new());
         while !rest.is_empty() && items.len() < 16 {
             let item = Self::first(rest)?;
-            rest = &rest[item.whole.len()..];
+            rest = &rest[item.encoded.len()..];
             items.push(item);
         }
         if rest.is_empty() { Ok(items) } else { Err(MALFORMED) }
@@ -88,7 +88,7 @@ impl<'a> Value<'a> {
     }
 
     pub(crate) fn time(self) -> Result<i64, KerberosError> {
-        let time = GeneralizedTime::from_der(self.whole).map_err(|_| MALFORMED)?;
+        let time = GeneralizedTime::from_der(self.encoded).map_err(|_| MALFORMED)?;
         i64::try_from(time.to_unix_duration().as_micros()).map_err(|_| MALFORMED)
     }
 }
@@ -110,8 +110,8 @@ pub(crate) fn fields(fields: &[(u8, Vec<u8>)]) -> Vec<u8> {
     sequence(fields.iter().map(|(number, value)| tagged(FIELD | number, value)))
 }
 
-pub(crate) fn message(number: u8, of: &[(u8, Vec<u8>)]) -> Vec<u8> {
-    tagged(APPLICATION | number, &fields(of))
+pub(crate) fn message(number: u8, items: &[(u8, Vec<u8>)]) -> Vec<u8> {
+    tagged(APPLICATION | number, &fields(items))
 }
 
 pub(crate) fn integer(value: i64) -> Vec<u8> {

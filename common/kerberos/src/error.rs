@@ -46,7 +46,7 @@ pub enum KerberosError {
     #[error("only the quality of protection `auth` is supported: use TLS for more")]
     Protection,
     /// The KDC's error code.
-    #[error("the KDC refuses: {} (error {})", kdc_meaning(*.0), .0)]
+    #[error("the KDC refuses: {} (error {})", kdc_error_text(*.0), .0)]
     Kdc(i64),
     /// The random number generator failed.
     #[error("the system's random number generator failed")]
@@ -75,7 +75,7 @@ fn type_name(kind: i64) -> &'static str {
     }
 }
 
-fn kdc_meaning(code: i64) -> &'static str {
+fn kdc_error_text(code: i64) -> &'static str {
     match code {
         6 => "it does not know the client's principal",
         7 => "it does not know the service's principal",

@@ -3,10 +3,10 @@
 use crate::encoding::{Value, integer};
 use crate::key::{Key, Usage, random_number};
 use crate::messages::{
-    AP_REP, AP_REP_SECRET, AP_REQ, GSS_CHECKSUM, GSS_FLAGS_AT, GSS_MUTUAL, MUTUAL_REQUIRED,
+    AP_REP, AP_REQ, ENC_AP_REP_PART, GSS_CHECKSUM, GSS_FLAGS_AT, GSS_MUTUAL, MUTUAL_REQUIRED,
     exact_time, framed, request, unframed,
 };
-use crate::wrap::{NO_LAYER, Wrapping};
+use crate::wrap::{NO_SECURITY_LAYER, WrapContext};
 use crate::{KerberosError, Ticket};
 
 /// GSSAPI's flag for signed messages.
@@ -16,14 +16,14 @@ const GSS_INTEGRITY: u8 = 32;
 #[derive(Debug)]
 pub struct Initiator {
     session: Key,
-    made: i64,
-    wrapping: Wrapping,
+    timestamp: i64,
+    wrap_context: WrapContext,
 }
 
 /// A client that has authenticated the broker. It sends an empty message and receives the security
 /// layer offer.
 #[derive(Debug)]
-pub struct Established(pub(crate) Wrapping);
+pub struct Established(pub(crate) WrapContext);
 
 impl Initiator {
     /// Starts authentication and returns the initial token.
@@ -35,21 +35,23 @@ impl Initiator {
         let more = [(6, key.encode()), (7, integer(sequence.into()))];
         let kind = (Usage::Authenticator, MUTUAL_REQUIRED);
         let token = framed(AP_REQ, &request(ticket, kind, (GSS_CHECKSUM, &checksum), &more, now)?);
-        let wrapping = Wrapping { key, is_acceptor: false, is_acceptors_key: false, sequence };
-        Ok((Self { session: ticket.key.clone(), made: now, wrapping }, token))
+        let wrap_context =
+            WrapContext { key, is_acceptor: false, has_acceptor_subkey: false, sequence };
+        Ok((Self { session: ticket.key.clone(), timestamp: now, wrap_context }, token))
     }
 
     /// Verifies the broker's response to the initial token.
     pub fn verify(mut self, token: &[u8]) -> Result<Established, KerberosError> {
-        let plain = self.session.open(Usage::ServiceReply, unframed(AP_REP, token)?.field(2)?)?;
-        let reply = Value::first(&plain)?.message(AP_REP_SECRET)?;
-        if exact_time(reply.field(0)?, reply.field(1)?)? != self.made {
+        let plain = self.session.open(Usage::ApReply, unframed(AP_REP, token)?.field(2)?)?;
+        let reply = Value::first(&plain)?.message(ENC_AP_REP_PART)?;
+        if exact_time(reply.field(0)?, reply.field(1)?)? != self.timestamp {
             return Err(KerberosError::Malformed("the broker has answered another login"));
         }
         if let Some(key) = reply.optional(2)? {
-            (self.wrapping.key, self.wrapping.is_acceptors_key) = (Key::read(key)?, true);
+            (self.wrap_context.key, self.wrap_context.has_acceptor_subkey) =
+                (Key::read(key)?, true);
         }
-        Ok(Established(self.wrapping))
+        Ok(Established(self.wrap_context))
     }
 }
 
@@ -57,7 +59,9 @@ impl Established {
     /// Handles the broker's offer and returns the final token.
     pub fn choose(self, offer: &[u8]) -> Result<Vec<u8>, KerberosError> {
         match self.0.unwrap(offer)?[..] {
-            [layers, _, _, _] if layers & NO_LAYER[0] != 0 => self.0.wrap(&NO_LAYER),
+            [layers, _, _, _] if layers & NO_SECURITY_LAYER[0] != 0 => {
+                self.0.wrap(&NO_SECURITY_LAYER)
+            }
             _ => Err(KerberosError::Protection),
         }
     }

@@ -8,14 +8,14 @@ use crate::{KerberosError, Keytab, Name, SECOND};
 /// Message types. A reply's type is its request's plus one.
 const AS_REQ: u8 = 10;
 const TGS_REQ: u8 = 12;
-const AS_REP_SECRET: u8 = 25;
-const TGS_REP_SECRET: u8 = 26;
+const ENC_AS_REP_PART: u8 = 25;
+const ENC_TGS_REP_PART: u8 = 26;
 const ERROR: u8 = 30;
 /// An error code.
 const SERVICE_UNAVAILABLE: i64 = 29;
 /// Pre-authentication data types.
-const BY_TICKET: i64 = 1;
-const BY_TIMESTAMP: i64 = 2;
+const PA_TGS_REQ: i64 = 1;
+const PA_ENC_TIMESTAMP: i64 = 2;
 /// Requested ticket lifetime, which the KDC may shorten.
 const LIFETIME: i64 = 24 * 3600 * SECOND;
 
@@ -48,7 +48,8 @@ impl KdcRequest {
         let service = Name { components, realm: client.realm.clone() };
         let body = body(Some(client), &service, &[key.kind], nonce, now)?;
         let timestamp = fields(&[(0, time(now)?), (1, integer(now % SECOND))]);
-        let bytes = encode(AS_REQ, BY_TIMESTAMP, &key.seal(Usage::Timestamp, &timestamp)?, body);
+        let bytes =
+            encode(AS_REQ, PA_ENC_TIMESTAMP, &key.seal(Usage::Timestamp, &timestamp)?, body);
         Ok(Self { bytes, number: AS_REQ, key: key.clone(), nonce, service })
     }
 
@@ -58,8 +59,8 @@ impl KdcRequest {
         let body = body(None, &service, &[AES256, AES128], nonce, now)?;
         let checksum = key.checksum(Usage::RequestChecksum, &body)?;
         let kind = (Usage::RequestAuthenticator, 0);
-        let proof = request(first, kind, (key.checksum_kind(), &checksum), &[], now)?;
-        let bytes = encode(TGS_REQ, BY_TICKET, &proof, body);
+        let padata = request(first, kind, (key.checksum_kind(), &checksum), &[], now)?;
+        let bytes = encode(TGS_REQ, PA_TGS_REQ, &padata, body);
         Ok(Self { bytes, number: TGS_REQ, key, nonce, service })
     }
 
@@ -74,21 +75,22 @@ impl KdcRequest {
             return Err(KerberosError::Kdc(code));
         }
         let reply = Value::first(reply)?.message(self.number + 1)?;
-        let usage = if self.number == AS_REQ { Usage::FirstReply } else { Usage::LaterReply };
+        let usage = if self.number == AS_REQ { Usage::AsReply } else { Usage::TgsReply };
         let plain = self.key.open(usage, reply.field(6)?)?;
         // MIT's KDC uses the TGS-REP tag for the encrypted part of both replies.
         let secret = Value::first(&plain)?;
-        let secret = secret.message(AS_REP_SECRET).or_else(|_| secret.message(TGS_REP_SECRET))?;
+        let secret =
+            secret.message(ENC_AS_REP_PART).or_else(|_| secret.message(ENC_TGS_REP_PART))?;
         if secret.field(2)?.integer()? != self.nonce {
             return Err(KerberosError::Malformed("the KDC has answered another request"));
         }
         let service = Name::read(secret, 9)?;
-        if !service.is_like(&self.service) {
+        if !service.eq_ignore_case(&self.service) {
             return Err(KerberosError::OtherService(service.to_string()));
         }
         Ok(Ticket {
             client: Name::read(reply, 3)?,
-            encoded: reply.field(5)?.whole.to_vec(),
+            encoded: reply.field(5)?.encoded.to_vec(),
             key: Key::read(secret.field(0)?)?,
             ends: secret.field(7)?.time()?,
         })
@@ -123,7 +125,10 @@ fn body(
     Ok(fields(&body))
 }
 
-fn encode(number: u8, proof_kind: i64, proof: &[u8], body: Vec<u8>) -> Vec<u8> {
-    let proofs = sequence([fields(&[(1, integer(proof_kind)), (2, octets(proof))])]);
-    message(number, &[(1, integer(VERSION)), (2, integer(number.into())), (3, proofs), (4, body)])
+fn encode(number: u8, padata_type: i64, padata: &[u8], body: Vec<u8>) -> Vec<u8> {
+    let padata_list = sequence([fields(&[(1, integer(padata_type)), (2, octets(padata))])]);
+    message(
+        number,
+        &[(1, integer(VERSION)), (2, integer(number.into())), (3, padata_list), (4, body)],
+    )
 }

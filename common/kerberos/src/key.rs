@@ -17,12 +17,12 @@ pub(crate) const AES256: i64 = 18;
 pub(crate) enum Usage {
     Timestamp = 1,
     Ticket = 2,
-    FirstReply = 3,
+    AsReply = 3,
     RequestChecksum = 6,
     RequestAuthenticator = 7,
-    LaterReply = 8,
+    TgsReply = 8,
     Authenticator = 11,
-    ServiceReply = 12,
+    ApReply = 12,
     AcceptorWrap = 22,
     InitiatorWrap = 24,
 }
@@ -80,7 +80,7 @@ impl Key {
         let opened = opened.map_err(|_| KerberosError::Integrity)?;
         let signed = [&opened.confounder[..], &opened.plaintext[..]].concat();
         let expected = cipher.encryption_checksum(&self.bytes, usage as i32, &signed);
-        same(&expected.map_err(|_| KerberosError::Integrity)?, &opened.checksum)?;
+        verify_checksum(&expected.map_err(|_| KerberosError::Integrity)?, &opened.checksum)?;
         Ok(opened.plaintext)
     }
 
@@ -108,7 +108,7 @@ impl fmt::Debug for Key {
 }
 
 /// Compares two checksums in constant time.
-pub(crate) fn same(one: &[u8], other: &[u8]) -> Result<(), KerberosError> {
+pub(crate) fn verify_checksum(one: &[u8], other: &[u8]) -> Result<(), KerberosError> {
     if one.ct_eq(other).into() { Ok(()) } else { Err(KerberosError::Integrity) }
 }
 

@@ -6,7 +6,7 @@ use crate::encoding::Value;
 use crate::key::{Key, Usage};
 use crate::{KerberosError, Name};
 
-const CUT_OFF: KerberosError = KerberosError::Malformed("a keytab entry is truncated");
+const TRUNCATED: KerberosError = KerberosError::Malformed("a keytab entry is truncated");
 
 /// A principal and its keys of the supported types.
 #[derive(Debug)]
@@ -17,7 +17,7 @@ pub struct Keytab {
 }
 
 struct Entry<'a> {
-    is_wanted: bool,
+    is_match: bool,
     version: u32,
     kind: i64,
     key: &'a [u8],
@@ -28,20 +28,20 @@ impl Keytab {
     pub fn parse(bytes: &[u8], name: Name) -> Result<Self, KerberosError> {
         let other = KerberosError::Malformed("it is not a keytab");
         let mut rest = Input(bytes.strip_prefix(&[5, 2]).ok_or(other)?);
-        let (mut keys, mut lack) = (Vec::new(), KerberosError::NoKeys(name.to_string()));
+        let (mut keys, mut missing) = (Vec::new(), KerberosError::NoKeys(name.to_string()));
         while let Some(length) = rest.array().map(i32::from_be_bytes).filter(|length| *length != 0)
         {
-            let record = rest.take(length.unsigned_abs() as usize).ok_or(CUT_OFF)?;
+            let record = rest.take(length.unsigned_abs() as usize).ok_or(TRUNCATED)?;
             // A negative length marks a deleted entry.
-            let entry = (length > 0).then(|| Input(record).entry(&name).ok_or(CUT_OFF));
-            let Some(entry) = entry.transpose()?.filter(|entry| entry.is_wanted) else { continue };
+            let entry = (length > 0).then(|| Input(record).entry(&name).ok_or(TRUNCATED));
+            let Some(entry) = entry.transpose()?.filter(|entry| entry.is_match) else { continue };
             match Key::new(entry.kind, entry.key) {
                 Ok(key) => keys.push((entry.version, key)),
-                Err(error) => lack = error,
+                Err(error) => missing = error,
             }
         }
         keys.sort_by_key(|(version, key)| Reverse((*version, key.kind)));
-        if keys.is_empty() { Err(lack) } else { Ok(Self { name, keys }) }
+        if keys.is_empty() { Err(missing) } else { Ok(Self { name, keys }) }
     }
 
     /// Returns the principal.
@@ -64,7 +64,7 @@ impl Keytab {
         if let Some(plain) = keys.clone().find_map(|(_, key)| key.open(usage, data).ok()) {
             return Ok(plain);
         }
-        if keys.any(|(of, _)| i64::from(*of) == version) {
+        if keys.any(|(key_version, _)| i64::from(*key_version) == version) {
             return Err(KerberosError::Integrity);
         }
         Err(KerberosError::NoSuchKey { version, kind })
@@ -74,18 +74,18 @@ impl Keytab {
 struct Input<'a>(&'a [u8]);
 
 impl<'a> Input<'a> {
-    fn entry(mut self, wanted: &Name) -> Option<Entry<'a>> {
+    fn entry(mut self, name: &Name) -> Option<Entry<'a>> {
         let count = u16::from_be_bytes(self.array()?);
-        let realm = self.counted()?;
-        let components = (0..count).map(|_| self.counted()).collect::<Option<Vec<_>>>()?;
-        let is_wanted = realm == wanted.realm.as_bytes()
-            && components.into_iter().eq(wanted.components.iter().map(String::as_bytes));
+        let realm = self.length_prefixed()?;
+        let components = (0..count).map(|_| self.length_prefixed()).collect::<Option<Vec<_>>>()?;
+        let is_match = realm == name.realm.as_bytes()
+            && components.into_iter().eq(name.components.iter().map(String::as_bytes));
         // The type of the name and the time of the entry come first.
         let [.., short_version] = self.array::<9>()?;
         let kind = i16::from_be_bytes(self.array()?).into();
-        let key = self.counted()?;
+        let key = self.length_prefixed()?;
         let version = self.array().map(u32::from_be_bytes).filter(|version| *version != 0);
-        Some(Entry { is_wanted, version: version.unwrap_or(short_version.into()), kind, key })
+        Some(Entry { is_match, version: version.unwrap_or(short_version.into()), kind, key })
     }
 
     fn take(&mut self, length: usize) -> Option<&'a [u8]> {
@@ -96,7 +96,7 @@ impl<'a> Input<'a> {
         self.take(N)?.try_into().ok()
     }
 
-    fn counted(&mut self) -> Option<&'a [u8]> {
+    fn length_prefixed(&mut self) -> Option<&'a [u8]> {
         let length = u16::from_be_bytes(self.array()?);
         self.take(length.into())
     }

@@ -9,10 +9,10 @@ use crate::{KerberosError, SECOND, Ticket};
 /// Message types.
 pub(crate) const TICKET: u8 = 1;
 pub(crate) const AUTHENTICATOR: u8 = 2;
-pub(crate) const TICKET_SECRET: u8 = 3;
+pub(crate) const ENC_TICKET_PART: u8 = 3;
 pub(crate) const AP_REQ: u8 = 14;
 pub(crate) const AP_REP: u8 = 15;
-pub(crate) const AP_REP_SECRET: u8 = 27;
+pub(crate) const ENC_AP_REP_PART: u8 = 27;
 
 pub(crate) const VERSION: i64 = 5;
 /// The option of an AP-REQ that asks for an AP-REP.

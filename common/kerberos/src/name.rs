@@ -26,27 +26,27 @@ impl Name {
     }
 
     /// Reads a name from the field `realm` of a sequence and the next field.
-    pub(crate) fn read(of: Value<'_>, realm: u8) -> Result<Self, KerberosError> {
+    pub(crate) fn read(sequence: Value<'_>, realm: u8) -> Result<Self, KerberosError> {
         let part = |value: Value<'_>| match value.text()? {
             part if part.len() <= MAX_BYTES => Ok(part.to_owned()),
             _ => Err(KerberosError::Malformed("a name is too long")),
         };
-        let components = of.field(realm + 1)?.field(1)?.items()?.into_iter().map(part);
+        let components = sequence.field(realm + 1)?.field(1)?.items()?.into_iter().map(part);
         Ok(Self {
             components: components.collect::<Result<_, _>>()?,
-            realm: part(of.field(realm)?)?,
+            realm: part(sequence.field(realm)?)?,
         })
     }
 
     /// Encodes the name without the realm.
     pub(crate) fn encode(&self) -> Vec<u8> {
-        let is_of_kdc = self.components.first().is_some_and(|first| first == "krbtgt");
+        let is_krbtgt = self.components.first().is_some_and(|first| first == "krbtgt");
         let components = sequence(self.components.iter().map(|component| text(component)));
-        fields(&[(0, integer(if is_of_kdc { 2 } else { 1 })), (1, components)])
+        fields(&[(0, integer(if is_krbtgt { 2 } else { 1 })), (1, components)])
     }
 
     /// Compares case-insensitively, because Active Directory echoes the case of the request.
-    pub(crate) fn is_like(&self, other: &Self) -> bool {
+    pub(crate) fn eq_ignore_case(&self, other: &Self) -> bool {
         self.to_string().eq_ignore_ascii_case(&other.to_string())
     }
 }

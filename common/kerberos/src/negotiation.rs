@@ -3,32 +3,32 @@
 use security::sasl::{Continuation, Proved, Refusal, ServerExchange, Step};
 
 use crate::KerberosError;
-use crate::wrap::{NO_LAYER, Wrapping};
+use crate::wrap::{NO_SECURITY_LAYER, WrapContext};
 
 #[derive(Debug)]
 pub(crate) struct Negotiation {
     proved: Proved,
-    wrapping: Wrapping,
+    wrap_context: WrapContext,
     has_offered: bool,
 }
 
 impl Negotiation {
-    pub(crate) fn new(proved: Proved, wrapping: Wrapping) -> Self {
-        Self { proved, wrapping, has_offered: false }
+    pub(crate) fn new(proved: Proved, wrap_context: WrapContext) -> Self {
+        Self { proved, wrap_context, has_offered: false }
     }
 
     fn offer(&self, message: &[u8]) -> Result<Vec<u8>, KerberosError> {
         if !message.is_empty() {
             return Err(KerberosError::Malformed("the answer to the broker's token is not empty"));
         }
-        self.wrapping.wrap(&NO_LAYER)
+        self.wrap_context.wrap(&NO_SECURITY_LAYER)
     }
 
     /// Checks the client's security layer choice. As in Kafka, the authorization id is ignored:
     /// clients send various names, and the ticket determines the user.
     fn check_choice(&self, message: &[u8]) -> Result<(), KerberosError> {
-        match self.wrapping.unwrap(message)?.first_chunk::<4>() {
-            Some([layer, ..]) if *layer == NO_LAYER[0] => Ok(()),
+        match self.wrap_context.unwrap(message)?.first_chunk::<4>() {
+            Some([layer, ..]) if *layer == NO_SECURITY_LAYER[0] => Ok(()),
             _ => Err(KerberosError::Protection),
         }
     }
@@ -36,12 +36,12 @@ impl Negotiation {
 
 impl Continuation for Negotiation {
     fn step(mut self: Box<Self>, message: &[u8]) -> Result<Step, Refusal> {
-        let refusal = |error| Refusal::new(self.proved.principal.name(), error);
+        let reject = |error| Refusal::new(self.proved.principal.name(), error);
         if self.has_offered {
-            self.check_choice(message).map_err(refusal)?;
+            self.check_choice(message).map_err(reject)?;
             return Ok(Step::Complete(self.proved, Vec::new()));
         }
-        let offer = self.offer(message).map_err(refusal)?;
+        let offer = self.offer(message).map_err(reject)?;
         self.has_offered = true;
         Ok(Step::Continue(ServerExchange::continued(self), offer))
     }

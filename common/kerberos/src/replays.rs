@@ -8,28 +8,28 @@ use crate::{KerberosError, Name};
 /// About 10 MB: 800 logins a second for five minutes.
 const MAX_ENTRIES: usize = 250_000;
 /// Number of hash buckets for clients.
-const GROUPS: u64 = 4096;
+const BUCKETS: u64 = 4096;
 
 /// Replay cache. When full, it evicts the oldest entry of the largest bucket and rejects tokens at
 /// least that old from its clients. No token is accepted twice, and one client cannot lock out
 /// other buckets.
 #[derive(Debug)]
 pub struct Replays {
-    groups: Vec<Group>,
+    buckets: Vec<Bucket>,
     entries: usize,
     hasher: RandomState,
     limit: usize,
 }
 
 #[derive(Debug, Clone, Default)]
-struct Group {
+struct Bucket {
     /// The time of an authenticator, and the hash of its bytes.
     seen: BTreeSet<(i64, u64)>,
     /// Time of the newest entry evicted early.
-    forgotten: Option<i64>,
+    evicted_until: Option<i64>,
 }
 
-impl Group {
+impl Bucket {
     /// Removes the entries from before `oldest`, and returns their number.
     fn expire(&mut self, oldest: i64) -> usize {
         let before = self.seen.len();
@@ -42,8 +42,8 @@ impl Group {
 
 impl Default for Replays {
     fn default() -> Self {
-        let groups = vec![Group::default(); GROUPS as usize];
-        Self { groups, entries: 0, hasher: RandomState::new(), limit: MAX_ENTRIES }
+        let buckets = vec![Bucket::default(); BUCKETS as usize];
+        Self { buckets, entries: 0, hasher: RandomState::new(), limit: MAX_ENTRIES }
     }
 }
 
@@ -56,30 +56,30 @@ impl Replays {
         time: i64,
         oldest: i64,
     ) -> Result<(), KerberosError> {
-        let (index, hash) = (self.group_of(client), self.hasher.hash_one(authenticator));
-        let group = &mut self.groups[index];
-        self.entries -= group.expire(oldest);
-        if Some(time) <= group.forgotten || !group.seen.insert((time, hash)) {
+        let (index, hash) = (self.bucket_for(client), self.hasher.hash_one(authenticator));
+        let bucket = &mut self.buckets[index];
+        self.entries -= bucket.expire(oldest);
+        if Some(time) <= bucket.evicted_until || !bucket.seen.insert((time, hash)) {
             return Err(KerberosError::Replay);
         }
         self.entries += 1;
         if self.entries > self.limit {
-            self.free_space(oldest);
+            self.evict(oldest);
         }
         Ok(())
     }
 
-    fn group_of(&self, client: &Name) -> usize {
-        (self.hasher.hash_one(client) % GROUPS) as usize
+    fn bucket_for(&self, client: &Name) -> usize {
+        (self.hasher.hash_one(client) % BUCKETS) as usize
     }
 
-    fn free_space(&mut self, oldest: i64) {
-        self.entries -= self.groups.iter_mut().map(|group| group.expire(oldest)).sum::<usize>();
+    fn evict(&mut self, oldest: i64) {
+        self.entries -= self.buckets.iter_mut().map(|bucket| bucket.expire(oldest)).sum::<usize>();
         if self.entries > self.limit
-            && let Some(largest) = self.groups.iter_mut().max_by_key(|group| group.seen.len())
+            && let Some(largest) = self.buckets.iter_mut().max_by_key(|bucket| bucket.seen.len())
             && let Some((time, _)) = largest.seen.pop_first()
         {
-            largest.forgotten = Some(time);
+            largest.evicted_until = Some(time);
             self.entries -= 1;
         }
     }
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_full_cache_accepts_nothing_twice_and_admits_new_tokens() {
+    fn full_cache_rejects_replays_and_admits_new_tokens() {
         let mut replays = Replays { limit: 4, ..Replays::default() };
         let client = Name::parse("a@R", None).unwrap();
         for time in 0..20 {
@@ -112,7 +112,8 @@ mod tests {
         let mut replays = Replays { limit: 8, ..Replays::default() };
         let mut names = (0..).map(|number| Name::parse(&format!("u{number}@R"), None).unwrap());
         let busy = names.next().unwrap();
-        let other = names.find(|name| replays.group_of(name) != replays.group_of(&busy)).unwrap();
+        let other =
+            names.find(|name| replays.bucket_for(name) != replays.bucket_for(&busy)).unwrap();
         for time in 100..120 {
             assert_eq!(replays.admit(&busy, b"token", time, 0), Ok(()));
         }

@@ -1,9 +1,9 @@
 //! Tests the client against the acceptor with synthetic tickets. `e2e` covers MIT's KDC and
 //! third-party clients.
 
+mod fixture;
 mod keytabs;
 mod logins;
-mod site;
 
 use fastrand::Rng;
 
@@ -30,7 +30,7 @@ fn keytab_file(entries: &[(&str, u32, i16, &[u8])]) -> Vec<u8> {
 }
 
 /// Randomly changes, inserts or removes a few bytes.
-fn damaged(bytes: &[u8], rng: &mut Rng) -> Vec<u8> {
+fn corrupt(bytes: &[u8], rng: &mut Rng) -> Vec<u8> {
     let mut bytes = bytes.to_vec();
     for _ in 0..rng.usize(1..4) {
         let at = rng.usize(..=bytes.len());

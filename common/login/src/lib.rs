@@ -13,12 +13,12 @@
 //!   [`Access::login_of`].
 //! * With `rest.authentication=cluster`, [`PeerClient`] sends requests only to super users.
 
-mod brokers;
+mod acl_cache;
 mod peers;
-mod rights;
 mod settings;
 #[cfg(test)]
 mod tests;
+mod verifier;
 
 use axum::Router;
 use axum::http::request::Parts;
@@ -31,14 +31,14 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use transport::Properties;
 
-use brokers::Brokers;
+use acl_cache::{AclCache, AclState};
 pub use http_server::login::{Denied, User};
 pub use peers::{MEMBER_PATH, PeerClient, PeerError, peer_client};
-use rights::{Rights, Rules};
 pub use security::acl::{Operation, ResourceType};
 pub use settings::{AUTHENTICATION, is_key};
 use settings::{Mode, Settings};
 pub use transport::SettingsError;
+use verifier::SaslVerifier;
 
 /// Access control of an API.
 #[derive(Debug)]
@@ -46,8 +46,8 @@ pub struct Access {
     mode: Mode,
     https: Https,
     logins: Logins,
-    brokers: Brokers,
-    rights: Rights,
+    verifier: SaslVerifier,
+    acls: AclCache,
     super_users: Vec<Principal>,
 }
 
@@ -73,8 +73,8 @@ impl Access {
             mode,
             https,
             logins: Logins::default(),
-            brokers: Brokers::new(settings, security.clone()),
-            rights: Rights::new(Client::with_security(config, security)),
+            verifier: SaslVerifier::new(settings, security.clone()),
+            acls: AclCache::new(Client::with_security(config, security)),
             super_users,
         }))
     }
@@ -94,7 +94,7 @@ impl Access {
     /// # Errors
     /// If it lacks TLS or valid credentials, or the brokers are unreachable.
     pub async fn user(&self, request: &Parts) -> Result<User, Denied> {
-        self.logins.user(request, |credentials| self.brokers.verify(credentials)).await
+        self.logins.user(request, |credentials| self.verifier.verify(credentials)).await
     }
 
     /// Returns the bootstrap servers and credentials for acting as the request's sender.
@@ -105,7 +105,10 @@ impl Access {
     pub async fn login_of(&self, request: &Parts) -> Result<(String, ClientSecurity), Denied> {
         self.user(request).await?;
         let credentials = Credentials::of(&request.headers)?.ok_or(Denied::NoLogin)?;
-        Ok((self.brokers.bootstrap(), self.brokers.accepted(credentials).await?.0))
+        Ok((
+            self.verifier.bootstrap(),
+            self.verifier.authenticate_credentials(credentials).await?.0,
+        ))
     }
 
     /// # Errors
@@ -128,25 +131,30 @@ impl Access {
         &self,
         user: &User,
         operation: Operation,
-        of: ResourceType,
+        resource_type: ResourceType,
         name: &str,
     ) -> Result<(), Denied> {
         let User { principal, address, .. } = user;
         if self.super_users.contains(principal) {
             return Ok(());
         }
-        let is_allowed = match self.rights.rules().await {
-            Rules::Acls(acls) => {
-                Authorizer::new([], false).allows(&acls, principal, *address, operation, of, name)
-            }
-            Rules::NoAuthorizer => true,
-            Rules::Unknown(why) => {
+        let is_allowed = match self.acls.rules().await {
+            AclState::Acls(acls) => Authorizer::new([], false).allows(
+                &acls,
+                principal,
+                *address,
+                operation,
+                resource_type,
+                name,
+            ),
+            AclState::NoAuthorizer => true,
+            AclState::Unknown(reason) => {
                 return Err(Denied::Unavailable(format!(
-                    "the cluster's ACLs cannot be read: {why}"
+                    "the cluster's ACLs cannot be read: {reason}"
                 )));
             }
         };
-        if is_allowed { Ok(()) } else { Err(Denied::lacks(user, operation, of, name)) }
+        if is_allowed { Ok(()) } else { Err(Denied::lacks(user, operation, resource_type, name)) }
     }
 }
 

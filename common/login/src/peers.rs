@@ -137,7 +137,7 @@ pub fn peer_client(
         transport::http::client(&tls)?
     };
     let builder = configure(builder.redirect(reqwest::redirect::Policy::none()));
-    builder.build().map_err(|why| SettingsError::new("ssl.*", why))
+    builder.build().map_err(|reason| SettingsError::new("ssl.*", reason))
 }
 
 #[cfg(test)]

@@ -32,20 +32,23 @@ pub(crate) enum Mode {
 /// # Errors
 /// If `rest.authentication` is invalid, or other keys request protection that would not apply.
 pub(crate) fn mode(properties: &Properties) -> Result<Mode, SettingsError> {
-    let why = match given(properties, AUTHENTICATION).map(str::to_ascii_lowercase).as_deref() {
+    let reason = match non_empty(properties, AUTHENTICATION).map(str::to_ascii_lowercase).as_deref()
+    {
         Some("cluster") => return Ok(Mode::Cluster),
         Some("optional") => return Ok(Mode::Optional),
         Some("none") => return Ok(Mode::None),
         Some(_) => "write cluster, optional or none".to_owned(),
-        None => match properties.keys().find(|key| is_key(key) && given(properties, key).is_some())
-        {
-            Some(key) => {
-                format!("{key} has no effect without it; write cluster, optional or none")
+        None => {
+            match properties.keys().find(|key| is_key(key) && non_empty(properties, key).is_some())
+            {
+                Some(key) => {
+                    format!("{key} has no effect without it; write cluster, optional or none")
+                }
+                None => return Ok(Mode::None),
             }
-            None => return Ok(Mode::None),
-        },
+        }
     };
-    Err(SettingsError::new(AUTHENTICATION, why))
+    Err(SettingsError::new(AUTHENTICATION, reason))
 }
 
 #[derive(Debug, PartialEq)]
@@ -61,13 +64,14 @@ pub(crate) struct Settings {
 impl Settings {
     pub(crate) fn new(properties: &Properties, bootstrap: &str) -> Result<Settings, SettingsError> {
         let list = |key, default, separator| {
-            let text: &str = given(properties, key).unwrap_or(default);
+            let text: &str = non_empty(properties, key).unwrap_or(default);
             text.split::<char>(separator).map(str::trim).filter(|part| !part.is_empty())
         };
         let mechanisms = list(MECHANISMS, "SCRAM-SHA-512,SCRAM-SHA-256", ',').map(|name| {
-            let why = format!("{name} is not SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER");
+            let reason =
+                format!("{name} is not SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER");
             let mechanism = Mechanism::named(name).filter(|named| *named != Mechanism::Gssapi);
-            mechanism.ok_or_else(|| SettingsError::new(MECHANISMS, why))
+            mechanism.ok_or_else(|| SettingsError::new(MECHANISMS, reason))
         });
         let servers = list(SERVERS, bootstrap, ',').map(|server| {
             let address = server.split_once("://").map_or(server, |(_, address)| address);
@@ -80,14 +84,14 @@ impl Settings {
             super_users: super_users(properties)?,
             servers: servers.collect::<Result<_, _>>()?,
             mechanisms: mechanisms.collect::<Result<_, _>>()?,
-            subject_claim: given(properties, SUBJECT_CLAIM).unwrap_or("sub").to_owned(),
+            subject_claim: non_empty(properties, SUBJECT_CLAIM).unwrap_or("sub").to_owned(),
         })
     }
 }
 
 pub(crate) fn super_users(properties: &Properties) -> Result<Vec<Principal>, SettingsError> {
-    let users = given(properties, SUPER_USERS).unwrap_or_default().split(';').map(str::trim);
-    let parse = |user: &str| user.parse().map_err(|why| SettingsError::new(SUPER_USERS, why));
+    let users = non_empty(properties, SUPER_USERS).unwrap_or_default().split(';').map(str::trim);
+    let parse = |user: &str| user.parse().map_err(|reason| SettingsError::new(SUPER_USERS, reason));
     users.filter(|user| !user.is_empty()).map(parse).collect()
 }
 
@@ -103,7 +107,7 @@ pub(crate) fn tls(properties: &Properties) -> Properties {
     Some(with_prefix(HTTPS_PREFIX)).filter(|own| !own.is_empty()).unwrap_or_else(|| with_prefix(""))
 }
 
-fn given<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
+fn non_empty<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
     properties.get(key).map(|value| value.trim()).filter(|value| !value.is_empty())
 }
 

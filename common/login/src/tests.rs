@@ -85,8 +85,8 @@ async fn acls_apply_to_certificate_and_password_users() {
     assert_eq!(status(plain).await, 426);
     let foreign = Authority::new("other").client("ann").trusting(&cluster.authority);
     for refused in [foreign, cluster.authority.expired("ann")] {
-        let answer = get(&refused.inline(), url()).send().await;
-        assert!(answer.ok().is_none_or(|answer| answer.status() == 401));
+        let response = get(&refused.inline(), url()).send().await;
+        assert!(response.ok().is_none_or(|response| response.status() == 401));
     }
 }
 
@@ -116,7 +116,7 @@ async fn optional_mode_authenticates_only_tls_requests() {
 }
 
 #[tokio::test]
-async fn without_an_authorizer_every_login_passes() {
+async fn authorizes_all_users_without_authorizer() {
     let cluster = ProtectedBroker::start(&[("authorizer.class.name", "")]).await;
     let url = format!("https://{}/", api(&cluster, &cluster.worker_keys("worker")).await);
     assert_eq!(status(get(&cluster.client_keys("bob"), url.clone())).await, 200);

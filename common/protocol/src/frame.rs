@@ -121,7 +121,7 @@ mod tests {
     use crate::messages::{ApiVersionsRequest, ApiVersionsResponse, MetadataRequest};
 
     #[test]
-    fn a_request_frame_round_trips() {
+    fn request_frame_round_trips() {
         for version in MetadataRequest::VERSIONS {
             let request = MetadataRequest::default();
             let frame = encode_request(7, Some("me"), version, &request).unwrap();
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn the_header_of_an_api_versions_response_is_never_flexible() {
+    fn api_versions_response_header_is_never_flexible() {
         let response = ApiVersionsResponse { error_code: 35, ..Default::default() };
         for version in ApiVersionsResponse::VERSIONS {
             let segments = encode_response(ApiKey::ApiVersions, version, 9, &response).unwrap();
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn the_header_of_an_unknown_api_can_be_read() {
+    fn decodes_header_of_unknown_api() {
         let mut d = Decoder::new(Bytes::from_static(b"\x03\xe7\x00\x63\x00\x00\x00\x05\xff\xff"));
         let header = decode_request_header(&mut d).unwrap();
         assert_eq!((header.api_key, header.api_version, header.client_id), (999, 99, None));

@@ -19,7 +19,7 @@ pub struct MappingError {
 #[derive(Debug, Clone)]
 enum Rule {
     Default,
-    Replace { whole: Regex, pattern: Regex, replacement: String, case: Option<char> },
+    Replace { anchored: Regex, pattern: Regex, replacement: String, case: Option<char> },
 }
 
 impl Default for MappingRules {
@@ -54,32 +54,32 @@ impl FromStr for MappingRules {
 impl Rule {
     /// Consumes one rule from the start of `text`.
     fn take(text: &mut &str) -> Result<Self, String> {
-        const FORM: &str =
+        const SYNTAX: &str =
             "expected DEFAULT or RULE:pattern/replacement/, optionally followed by L or U";
         let (rule, rest) = if let Some(rest) = text.strip_prefix("DEFAULT") {
             (Self::Default, rest)
         } else {
-            let (pattern, rest) = text.strip_prefix("RULE:").and_then(up_to_slash).ok_or(FORM)?;
-            let (replacement, rest) = up_to_slash(rest).ok_or(FORM)?;
+            let (pattern, rest) = text.strip_prefix("RULE:").and_then(up_to_slash).ok_or(SYNTAX)?;
+            let (replacement, rest) = up_to_slash(rest).ok_or(SYNTAX)?;
             let case = rest.chars().next().filter(|c| matches!(c, 'L' | 'U'));
             let compile = |pattern: &str| Regex::new(pattern).map_err(|e| e.to_string());
             let rule = Self::Replace {
                 pattern: compile(pattern)?,
-                whole: compile(&format!(r"\A(?:{pattern})\z"))?,
+                anchored: compile(&format!(r"\A(?:{pattern})\z"))?,
                 replacement: replacement.to_owned(),
                 case,
             };
             (rule, &rest[usize::from(case.is_some())..])
         };
         *text = rest.trim_start();
-        if text.is_empty() || text.starts_with(',') { Ok(rule) } else { Err(FORM.to_owned()) }
+        if text.is_empty() || text.starts_with(',') { Ok(rule) } else { Err(SYNTAX.to_owned()) }
     }
 
     fn apply(&self, subject: &str) -> Option<String> {
-        let Self::Replace { whole, pattern, replacement, case } = self else {
+        let Self::Replace { anchored, pattern, replacement, case } = self else {
             return Some(subject.to_owned());
         };
-        if !whole.is_match(subject) {
+        if !anchored.is_match(subject) {
             return None;
         }
         let name =
@@ -96,9 +96,9 @@ impl Rule {
 fn up_to_slash(text: &str) -> Option<(&str, &str)> {
     let mut escaped = false;
     let at = text.find(|c| {
-        let ends = c == '/' && !escaped;
+        let is_end = c == '/' && !escaped;
         escaped = c == '\\' && !escaped;
-        ends
+        is_end
     })?;
     Some((&text[..at], &text[at + 1..]))
 }

@@ -21,7 +21,7 @@ fn first_rule_matching_whole_subject_wins() {
 }
 
 #[test]
-fn replacements_are_read_as_java_does() {
+fn expands_replacements_like_java() {
     for (rule, expected) in [
         (r"RULE:CN=(a)\/(b)/$1_$2/", "a_b"),
         (r"RULE:CN=(a)\/(b)/$12\/$4/", "a2/$4"),

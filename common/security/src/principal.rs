@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_colon_ends_the_type() {
+    fn splits_type_at_first_colon() {
         let principal: Principal = "User:vltava:broker".parse().unwrap();
         assert_eq!((principal.kind(), principal.name()), (USER, "vltava:broker"));
         assert!("alice".parse::<Principal>().is_err());

@@ -4,7 +4,7 @@ use regex::Regex;
 
 use crate::mapping::{MappingError, expand};
 
-const FORM: &str =
+const SYNTAX: &str =
     r"\ARULE:\[([0-9]+):([^\]]*)\](?:\(([^)]*)\))?(?:s/([^/]*)/([^/]*)/(g)?)?/?([LU])?\z";
 
 /// Kafka's `RULE:[n:format](pattern)s/from/to/g/L` and `DEFAULT` rules. The first match wins.
@@ -36,7 +36,7 @@ pub enum NoShortName {
 struct Rule {
     components: usize,
     format: String,
-    whole: Option<Regex>,
+    anchored: Option<Regex>,
     /// Pattern, replacement and global flag.
     substitution: Option<(Regex, String, bool)>,
     case: Option<char>,
@@ -79,15 +79,16 @@ impl ShortNames {
 impl Rule {
     fn parse(text: &str) -> Result<Self, String> {
         let compile = |pattern: &str| Regex::new(pattern).map_err(|error| error.to_string());
-        let groups = compile(FORM)?.captures(text);
+        let groups = compile(SYNTAX)?.captures(text);
         let groups = groups.ok_or("write DEFAULT or RULE:[n:format](pattern)s/from/to/")?;
         let group = |index| groups.get(index).map(|group| group.as_str());
-        let whole = group(3).map(|pattern| compile(&format!(r"\A(?:{pattern})\z"))).transpose()?;
+        let anchored =
+            group(3).map(|pattern| compile(&format!(r"\A(?:{pattern})\z"))).transpose()?;
         let from = group(4).map(compile).transpose()?;
         Ok(Self {
             components: groups[1].parse().map_err(|_| "the number of components is too large")?,
             format: groups[2].to_owned(),
-            whole,
+            anchored,
             substitution: from.map(|from| (from, groups[5].to_owned(), group(6).is_some())),
             case: group(7).and_then(|case| case.chars().next()),
         })
@@ -99,7 +100,7 @@ impl Rule {
             return Ok(None);
         }
         let mut name = fill(&self.format, parts).ok_or(NoShortName::Reference)?;
-        if self.whole.as_ref().is_some_and(|whole| !whole.is_match(&name)) {
+        if self.anchored.as_ref().is_some_and(|anchored| !anchored.is_match(&name)) {
             return Ok(None);
         }
         if let Some((from, to, repeats)) = &self.substitution {

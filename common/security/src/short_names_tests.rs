@@ -2,7 +2,7 @@ use super::NoShortName::{Malformed, NoRule, NotSimple, Reference};
 use super::*;
 
 #[test]
-fn the_first_rule_that_applies_gives_the_name() {
+fn first_matching_rule_wins() {
     for (rules, principal, expected) in [
         ("DEFAULT", "ann@HOME", Ok("ann")),
         ("DEFAULT", "app/host@HOME", Ok("app")),

@@ -57,13 +57,13 @@ impl ClientSecurity {
     /// Returns a copy with the same TLS settings and these SCRAM or PLAIN credentials.
     #[must_use]
     pub fn with_password(&self, mechanism: Mechanism, user: &str, password: &str) -> Self {
-        self.with_login(Login::by_password(mechanism, user, password))
+        self.with_login(Login::with_password(mechanism, user, password))
     }
 
     /// Returns a copy with the same TLS settings and this OAuth token.
     #[must_use]
     pub fn with_token(&self, token: &str) -> Self {
-        self.with_login(Login::by_token(token))
+        self.with_login(Login::with_token(token))
     }
 
     fn with_login(&self, login: Login) -> Self {

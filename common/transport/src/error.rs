@@ -48,34 +48,36 @@ impl ConnectError {
     /// other hint.
     pub(crate) fn during(self, step: &str) -> Self {
         let Self::Io(error) = self else { return self };
-        let words = format!("{error} during {step} (is security.protocol that of the listener?)");
-        Self::Io(io::Error::new(error.kind(), words))
+        let message = format!("{error} during {step} (is security.protocol that of the listener?)");
+        Self::Io(io::Error::new(error.kind(), message))
     }
 }
 
 impl From<io::Error> for ConnectError {
     fn from(error: io::Error) -> Self {
         use rustls::Error::{AlertReceived, InvalidCertificate, PeerIncompatible};
-        let words = match error.get_ref().and_then(|inner| inner.downcast_ref()) {
+        let message = match error.get_ref().and_then(|inner| inner.downcast_ref()) {
             Some(InvalidCertificate(CertificateError::UnknownIssuer)) => {
                 "the broker's certificate is not signed by a CA in the trust store".to_owned()
             }
-            Some(InvalidCertificate(why)) => format!("the broker's certificate is invalid: {why}"),
-            Some(PeerIncompatible(why)) => {
-                format!("the broker's TLS settings are incompatible: {why:?}")
+            Some(InvalidCertificate(reason)) => {
+                format!("the broker's certificate is invalid: {reason}")
             }
-            Some(AlertReceived(alert)) => match meaning(*alert) {
+            Some(PeerIncompatible(reason)) => {
+                format!("the broker's TLS settings are incompatible: {reason:?}")
+            }
+            Some(AlertReceived(alert)) => match describe_alert(*alert) {
                 Some(meaning) => format!("{meaning} ({alert:?})"),
                 None => return Self::Io(error),
             },
             _ => return Self::Io(error),
         };
-        Self::Tls(words)
+        Self::Tls(message)
     }
 }
 
 /// Describes a TLS alert that indicates a rejection.
-fn meaning(alert: AlertDescription) -> Option<&'static str> {
+fn describe_alert(alert: AlertDescription) -> Option<&'static str> {
     use AlertDescription as Alert;
     Some(match alert {
         Alert::CertificateRequired => "the broker requires a client certificate",

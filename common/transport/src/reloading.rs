@@ -19,21 +19,21 @@ type Stamp = Option<(u64, u64, Option<SystemTime>)>;
 
 pub(crate) struct Reloading<T> {
     /// Name used in log messages.
-    what: &'static str,
+    description: &'static str,
     /// The keys that name files.
     keys: &'static [&'static str],
     properties: Properties,
     load: Load<T>,
     current: Mutex<Arc<T>>,
-    seen: Mutex<Seen>,
+    file_state: Mutex<FileState>,
 }
 
-struct Seen {
+struct FileState {
     at: Instant,
     stamps: Vec<Stamp>,
 }
 
-impl Seen {
+impl FileState {
     fn now(keys: &[&str], properties: &Properties) -> Self {
         let stamps = keys.iter().map(|key| {
             let file = std::fs::metadata(value(properties, key)?).ok()?;
@@ -46,28 +46,29 @@ impl Seen {
 impl<T> Reloading<T> {
     /// Creates a reloading value for the TLS stores.
     pub(crate) fn new(properties: &Properties, load: Load<T>) -> Result<Self, SettingsError> {
-        Self::of("certificates", &FILE_KEYS, properties, load)
+        Self::with_keys("certificates", &FILE_KEYS, properties, load)
     }
 
-    pub(crate) fn of(
-        what: &'static str,
+    pub(crate) fn with_keys(
+        description: &'static str,
         keys: &'static [&'static str],
         properties: &Properties,
         load: Load<T>,
     ) -> Result<Self, SettingsError> {
         // Stat before reading, so that a concurrent change is detected.
-        let seen = Mutex::new(Seen::now(keys, properties));
+        let file_state = Mutex::new(FileState::now(keys, properties));
         let current = Mutex::new(Arc::new(load(properties)?));
-        Ok(Self { what, keys, properties: properties.clone(), load, current, seen })
+        Ok(Self { description, keys, properties: properties.clone(), load, current, file_state })
     }
 
     /// Returns the last successfully loaded value. Other callers get the old one during a reload.
     pub(crate) fn get(&self) -> Arc<T> {
-        if let Some(mut seen) = self.seen.try_lock()
-            && seen.at.elapsed() >= INTERVAL
+        if let Some(mut file_state) = self.file_state.try_lock()
+            && file_state.at.elapsed() >= INTERVAL
         {
-            let before = std::mem::replace(&mut *seen, Seen::now(self.keys, &self.properties));
-            if before.stamps != seen.stamps {
+            let before =
+                std::mem::replace(&mut *file_state, FileState::now(self.keys, &self.properties));
+            if before.stamps != file_state.stamps {
                 self.reload();
             }
         }
@@ -78,9 +79,9 @@ impl<T> Reloading<T> {
         match (self.load)(&self.properties) {
             Ok(loaded) => {
                 *self.current.lock() = Arc::new(loaded);
-                tracing::info!("reloaded {} for new connections", self.what);
+                tracing::info!("reloaded {} for new connections", self.description);
             }
-            Err(error) => tracing::warn!(%error, "keeping the previous {}", self.what),
+            Err(error) => tracing::warn!(%error, "keeping the previous {}", self.description),
         }
     }
 }

@@ -52,8 +52,8 @@ mod tests {
         assert!(socket.keepalive().unwrap());
         let probes = socket.tcp_keepalive_retries().unwrap();
         let probing = socket.tcp_keepalive_interval().unwrap() * probes;
-        let longest = socket.tcp_keepalive_time().unwrap() + probing;
-        assert!(longest <= Duration::from_secs(30), "{longest:?}");
+        let max = socket.tcp_keepalive_time().unwrap() + probing;
+        assert!(max <= Duration::from_secs(30), "{max:?}");
     }
 
     #[cfg(target_os = "linux")]
@@ -62,7 +62,7 @@ mod tests {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let stream = connect(&address, REQUEST).await.unwrap();
-        let longest = SockRef::from(&stream).tcp_user_timeout().unwrap();
-        assert_eq!(longest, Some(REQUEST));
+        let max = SockRef::from(&stream).tcp_user_timeout().unwrap();
+        assert_eq!(max, Some(REQUEST));
     }
 }

@@ -13,7 +13,7 @@ static CLIENT: Mutex<Option<reqwest::Client>> = Mutex::new(None);
 /// Installs a cluster client's certificate and trust store. Does nothing unless both are set, so
 /// the certificate is presented only to servers signed by the cluster's CAs.
 pub fn use_certificate_of(properties: &Properties) -> Result<(), SettingsError> {
-    if store::own_key(properties)?.is_some() && has_trust_store(properties)? {
+    if store::local_key(properties)?.is_some() && has_trust_store(properties)? {
         let builder = crate::http::client(properties)?.https_only(true);
         let client = builder.redirect(reqwest::redirect::Policy::none()).build();
         *CLIENT.lock() = Some(client.map_err(|error| SettingsError::new("ssl.*", error))?);

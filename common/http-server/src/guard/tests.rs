@@ -5,7 +5,7 @@ fn guard(listen: &str, advertised: Option<&str>) -> Guard {
 }
 
 /// Returns whether the guard accepts the request.
-fn passes(guard: &Guard, method: Method, host: &str, origin: Option<&str>) -> bool {
+fn is_allowed(guard: &Guard, method: Method, host: &str, origin: Option<&str>) -> bool {
     let mut headers = HeaderMap::new();
     headers.insert(header::HOST, host.parse().unwrap());
     if let Some(origin) = origin {
@@ -18,11 +18,11 @@ fn passes(guard: &Guard, method: Method, host: &str, origin: Option<&str>) -> bo
 fn rejects_cross_origin_mutations() {
     for listen in ["127.0.0.1:8083", "0.0.0.0:8083"] {
         let guard = guard(listen, None);
-        let of = |origin| passes(&guard, Method::POST, "localhost:8083", origin);
-        assert!(of(None));
-        assert!(of(Some("http://localhost:8083")));
+        let allows = |origin| is_allowed(&guard, Method::POST, "localhost:8083", origin);
+        assert!(allows(None));
+        assert!(allows(Some("http://localhost:8083")));
         for other in ["http://example.com", "http://localhost:3000", "null"] {
-            assert!(!of(Some(other)), "{other}");
+            assert!(!allows(Some(other)), "{other}");
         }
     }
 }
@@ -31,16 +31,16 @@ fn rejects_cross_origin_mutations() {
 fn rejects_dns_rebinding() {
     let (name, page) = ("example.com:8083", Some("http://example.com:8083"));
     let local = guard("127.0.0.1:8083", None);
-    assert!(!passes(&local, Method::GET, name, None));
-    assert!(!passes(&local, Method::POST, name, page));
+    assert!(!is_allowed(&local, Method::GET, name, None));
+    assert!(!is_allowed(&local, Method::POST, name, page));
     for host in ["127.0.0.1:8083", "[::1]:8083", "localhost", "connect:8083", "a.b.svc"] {
-        assert!(passes(&local, Method::GET, host, None), "{host}");
+        assert!(is_allowed(&local, Method::GET, host, None), "{host}");
     }
     let open = guard("0.0.0.0:8083", None);
-    assert!(passes(&open, Method::POST, name, None), "a proxy may call it anything");
-    assert!(!passes(&open, Method::POST, name, page));
+    assert!(is_allowed(&open, Method::POST, name, None), "a proxy may call it anything");
+    assert!(!is_allowed(&open, Method::POST, name, page));
     let known = guard("127.0.0.1:8083", Some("http://Example.com:8083/"));
-    assert!(passes(&known, Method::POST, name, page));
+    assert!(is_allowed(&known, Method::POST, name, page));
 }
 
 #[test]
@@ -48,9 +48,9 @@ fn allowed_origins_may_use_the_allowed_methods() {
     let page = Some("http://ui.example.com");
     let (origins, methods) = (vec!["http://ui.example.com".to_owned()], vec!["POST".to_owned()]);
     let guard = guard("127.0.0.1:8083", None).allowing(origins, methods);
-    assert!(passes(&guard, Method::POST, "localhost:8083", page));
-    assert!(!passes(&guard, Method::DELETE, "localhost:8083", page));
-    assert!(!passes(&guard, Method::POST, "localhost:8083", Some("http://example.com")));
+    assert!(is_allowed(&guard, Method::POST, "localhost:8083", page));
+    assert!(!is_allowed(&guard, Method::DELETE, "localhost:8083", page));
+    assert!(!is_allowed(&guard, Method::POST, "localhost:8083", Some("http://example.com")));
 }
 
 #[test]

@@ -26,10 +26,15 @@ pub enum Denied {
 
 impl Denied {
     /// Creates the error for a user not authorized for `operation` on the resource.
-    pub fn lacks(user: &User, operation: Operation, of: ResourceType, name: &str) -> Denied {
+    pub fn lacks(
+        user: &User,
+        operation: Operation,
+        resource_type: ResourceType,
+        name: &str,
+    ) -> Denied {
         let principal = &user.principal;
         Denied::Forbidden(format!(
-            "{principal} lacks the permission {operation:?} on {of:?} {name}"
+            "{principal} lacks the permission {operation:?} on {resource_type:?} {name}"
         ))
     }
 
@@ -42,9 +47,9 @@ impl Denied {
         }
     }
 
-    /// Builds the response, using `in_format` to render the status and message.
-    pub fn respond(&self, in_format: impl FnOnce(StatusCode, String) -> Response) -> Response {
-        let mut response = in_format(self.status(), self.to_string());
+    /// Builds the response, using `render` to render the status and message.
+    pub fn respond(&self, render: impl FnOnce(StatusCode, String) -> Response) -> Response {
+        let mut response = render(self.status(), self.to_string());
         let (name, value) = match self {
             Denied::NotEncrypted => (header::UPGRADE, "TLS/1.2, HTTP/1.1"),
             Denied::NoLogin | Denied::WrongLogin => {

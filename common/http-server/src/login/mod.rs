@@ -2,9 +2,9 @@
 //!
 //! The port's owner verifies passwords and tokens and handles authorization.
 
+mod cache;
 mod credentials;
 mod denied;
-mod remembered;
 #[cfg(test)]
 mod tests;
 
@@ -17,11 +17,11 @@ use security::Principal;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
 
+use cache::CredentialCache;
 pub use credentials::Credentials;
 pub use denied::Denied;
-use remembered::Remembered;
 
-use crate::tls::Caller;
+use crate::tls::Peer;
 
 /// Maximum concurrent verifications. Each costs a key derivation and any client can trigger one.
 const MAX_VERIFICATIONS: usize = 8;
@@ -43,30 +43,30 @@ pub struct User {
 impl User {
     /// Returns the anonymous user of a request, or `None` if its address is unknown.
     pub fn anonymous(request: &Parts) -> Option<User> {
-        let address = request.extensions.get::<Caller>()?.address;
+        let address = request.extensions.get::<Peer>()?.address;
         Some(User { principal: Principal::anonymous(), address })
     }
 }
 
 /// Returns whether a request arrived in plaintext.
 pub fn is_plain(request: &Parts) -> bool {
-    request.extensions.get::<Caller>().is_some_and(|caller| !caller.is_encrypted)
+    request.extensions.get::<Peer>().is_some_and(|peer| !peer.is_encrypted)
 }
 
 /// Authenticator of one API.
 #[derive(Debug)]
 pub struct Logins {
-    remembered: Mutex<Remembered>,
-    places: Semaphore,
-    turns: Semaphore,
+    cache: Mutex<CredentialCache>,
+    queue_slots: Semaphore,
+    permits: Semaphore,
 }
 
 impl Default for Logins {
     fn default() -> Logins {
         Logins {
-            remembered: Mutex::default(),
-            places: Semaphore::new(MAX_UNVERIFIED),
-            turns: Semaphore::new(MAX_VERIFICATIONS),
+            cache: Mutex::default(),
+            queue_slots: Semaphore::new(MAX_UNVERIFIED),
+            permits: Semaphore::new(MAX_VERIFICATIONS),
         }
     }
 }
@@ -86,20 +86,22 @@ impl Logins {
     where
         F: Future<Output = Result<(Principal, Duration), Denied>>,
     {
-        let caller = request.extensions.get::<Caller>().filter(|caller| caller.is_encrypted);
-        let caller = caller.ok_or(Denied::NotEncrypted)?;
+        let peer = request.extensions.get::<Peer>().filter(|peer| peer.is_encrypted);
+        let peer = peer.ok_or(Denied::NotEncrypted)?;
         let principal = match Credentials::of(&request.headers)? {
             Some(credentials) => {
-                timeout(VERIFICATION_TIMEOUT, self.verified(credentials, verify)).await.map_err(
-                    |_| Denied::Unavailable("the login was not verified in time".to_owned()),
-                )??
+                timeout(VERIFICATION_TIMEOUT, self.verify_cached(credentials, verify))
+                    .await
+                    .map_err(|_| {
+                        Denied::Unavailable("the login was not verified in time".to_owned())
+                    })??
             }
-            None => caller.certificate.clone().ok_or(Denied::NoLogin)?,
+            None => peer.certificate.clone().ok_or(Denied::NoLogin)?,
         };
-        Ok(User { principal, address: caller.address })
+        Ok(User { principal, address: peer.address })
     }
 
-    async fn verified<F>(
+    async fn verify_cached<F>(
         &self,
         credentials: Credentials,
         verify: impl FnOnce(Credentials) -> F,
@@ -107,23 +109,23 @@ impl Logins {
     where
         F: Future<Output = Result<(Principal, Duration), Denied>>,
     {
-        let digest = self.remembered.lock().digest(&credentials);
-        let known = || self.remembered.lock().get(digest.as_ref()?, Instant::now());
-        if let Some(principal) = known() {
+        let digest = self.cache.lock().digest(&credentials);
+        let cached = || self.cache.lock().get(digest.as_ref()?, Instant::now());
+        if let Some(principal) = cached() {
             return Ok(principal);
         }
         let busy = |_| Denied::Unavailable("too many logins wait to be verified".to_owned());
-        let _place = self.places.try_acquire().map_err(busy)?;
-        let _turn = self.turns.acquire().await;
+        let _slot = self.queue_slots.try_acquire().map_err(busy)?;
+        let _permit = self.permits.acquire().await;
         // Another request may have had the same credentials.
-        if let Some(principal) = known() {
+        if let Some(principal) = cached() {
             return Ok(principal);
         }
-        let began = Instant::now();
+        let started = Instant::now();
         let (principal, lifetime) = verify(credentials).await?;
         if let Some(digest) = digest {
-            let end = began + lifetime.min(LIFETIME);
-            self.remembered.lock().insert(digest, principal.clone(), end);
+            let end = started + lifetime.min(LIFETIME);
+            self.cache.lock().insert(digest, principal.clone(), end);
         }
         Ok(principal)
     }

@@ -7,13 +7,13 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use futures_util::FutureExt as _;
 
-use super::remembered::MAX_REMEMBERED;
+use super::cache::MAX_ENTRIES;
 use super::*;
 
 fn request(is_encrypted: bool, certificate: Option<&str>, authorization: Option<&str>) -> Parts {
     let certificate = certificate.map(Principal::user);
-    let caller = Caller { address: Ipv4Addr::LOCALHOST.into(), is_encrypted, certificate };
-    let mut request = Request::builder().extension(caller);
+    let peer = Peer { address: Ipv4Addr::LOCALHOST.into(), is_encrypted, certificate };
+    let mut request = Request::builder().extension(peer);
     if let Some(value) = authorization {
         request = request.header(header::AUTHORIZATION, value);
     }
@@ -25,9 +25,9 @@ fn basic(text: &str) -> String {
 }
 
 /// Authenticates with a verifier that accepts `right:one` and counts its calls.
-async fn name(logins: &Logins, request: Parts, asked: &Cell<u32>) -> Result<String, Denied> {
+async fn name(logins: &Logins, request: Parts, calls: &Cell<u32>) -> Result<String, Denied> {
     let verify = |credentials| {
-        asked.set(asked.get() + 1);
+        calls.set(calls.get() + 1);
         ready(match credentials {
             Credentials::Basic { user, password } if password == "right:one" => {
                 Ok((Principal::user(&user), Duration::MAX))
@@ -41,62 +41,62 @@ async fn name(logins: &Logins, request: Parts, asked: &Cell<u32>) -> Result<Stri
 
 #[tokio::test]
 async fn caches_only_valid_credentials_until_expiry() {
-    let (logins, asked) = (Logins::default(), Cell::new(0));
+    let (logins, calls) = (Logins::default(), Cell::new(0));
     for (header, expected, times) in [
         (basic("ann:right:one"), Ok("ann"), 1),
         (basic("ann:wrong"), Err(Denied::WrongLogin), 2),
         (basic("bob:right:one"), Ok("bob"), 1),
         ("bearer ann:right:one".to_owned(), Ok("ann:right:one"), 2),
     ] {
-        asked.set(0);
+        calls.set(0);
         for _ in 0..2 {
-            let found = name(&logins, request(true, Some("other"), Some(&header)), &asked).await;
+            let found = name(&logins, request(true, Some("other"), Some(&header)), &calls).await;
             assert_eq!(found, expected.clone().map(str::to_owned));
         }
-        assert_eq!(asked.get(), times, "{header}");
+        assert_eq!(calls.get(), times, "{header}");
     }
 }
 
 #[tokio::test]
 async fn skips_verification_without_tls_or_with_malformed_header() {
-    let (logins, asked) = (Logins::default(), Cell::new(0));
+    let (logins, calls) = (Logins::default(), Cell::new(0));
     let plain = request(false, None, Some(&basic("ann:right:one")));
-    assert_eq!(name(&logins, plain, &asked).await, Err(Denied::NotEncrypted));
-    assert_eq!(name(&logins, request(true, None, None), &asked).await, Err(Denied::NoLogin));
-    assert_eq!(name(&logins, request(true, Some("ann"), None), &asked).await.unwrap(), "ann");
+    assert_eq!(name(&logins, plain, &calls).await, Err(Denied::NotEncrypted));
+    assert_eq!(name(&logins, request(true, None, None), &calls).await, Err(Denied::NoLogin));
+    assert_eq!(name(&logins, request(true, Some("ann"), None), &calls).await.unwrap(), "ann");
     let malformed = ["ann", ":right:one", "ann:", "ann\0bob:right:one"].map(basic);
     for header in malformed.iter().map(String::as_str).chain(["Basic", "Basic !", "Digest a"]) {
-        let found = name(&logins, request(true, Some("ann"), Some(header)), &asked).await;
+        let found = name(&logins, request(true, Some("ann"), Some(header)), &calls).await;
         assert_eq!(found, Err(Denied::WrongLogin), "{header}");
     }
-    assert_eq!(asked.get(), 0);
+    assert_eq!(calls.get(), 0);
 }
 
 #[tokio::test]
 async fn limits_concurrent_and_queued_verifications() {
-    let (logins, asked) = (Logins::default(), Cell::new(0));
+    let (logins, calls) = (Logins::default(), Cell::new(0));
     let request = request(true, None, Some(&basic("ann:slow")));
     let verify = |_| {
-        asked.set(asked.get() + 1);
+        calls.set(calls.get() + 1);
         pending()
     };
     let mut all: Vec<_> =
         (0..MAX_UNVERIFIED).map(|_| Box::pin(logins.user(&request, verify))).collect();
     assert!(all.iter_mut().all(|one| one.now_or_never().is_none()));
-    assert_eq!(asked.get(), MAX_VERIFICATIONS);
+    assert_eq!(calls.get(), MAX_VERIFICATIONS);
     let one_more = logins.user(&request, verify).now_or_never();
     assert!(matches!(one_more, Some(Err(Denied::Unavailable(_)))));
 }
 
 #[test]
 fn evicts_credentials_on_expiry_and_when_full() {
-    let (mut remembered, now) = (Remembered::default(), Instant::now());
+    let (mut cache, now) = (CredentialCache::default(), Instant::now());
     let digest = |number: usize| number.to_be_bytes().to_vec();
-    for number in 0..=MAX_REMEMBERED {
+    for number in 0..=MAX_ENTRIES {
         let end = now + LIFETIME + Duration::from_secs(number as u64);
-        remembered.insert(digest(number), Principal::user("ann"), end);
+        cache.insert(digest(number), Principal::user("ann"), end);
     }
-    assert_eq!(remembered.get(&digest(0), now), None);
-    assert_eq!(remembered.get(&digest(1), now), Some(Principal::user("ann")));
-    assert_eq!(remembered.get(&digest(1), now + 2 * LIFETIME), None);
+    assert_eq!(cache.get(&digest(0), now), None);
+    assert_eq!(cache.get(&digest(1), now), Some(Principal::user("ann")));
+    assert_eq!(cache.get(&digest(1), now + 2 * LIFETIME), None);
 }

@@ -1,10 +1,10 @@
-use super::{Rng, damaged, keytab_file, name};
+use super::{Rng, corrupt, keytab_file, name};
 use crate::encoding::{Value, fields, integer, octets};
 use crate::key::{Key, Usage};
 use crate::{KerberosError, Keytab};
 
 #[test]
-fn a_keytab_gives_the_newest_and_strongest_key_of_its_principal() {
+fn selects_newest_and_strongest_key() {
     let file = keytab_file(&[
         ("a/h", 255, 18, &[1; 32]),
         ("a/h", 256, 17, &[2; 16]),
@@ -33,14 +33,14 @@ fn keytab_round_trips_and_corruption_is_handled() {
         let file = keytab_file(&entries);
         let read = Keytab::parse(&file, name("a/h")).unwrap();
         assert!(read.newest().unwrap().encode().ends_with(&key), "seed {seed}");
-        if let Ok(keytab) = Keytab::parse(&damaged(&file, rng), name("a/h")) {
+        if let Ok(keytab) = Keytab::parse(&corrupt(&file, rng), name("a/h")) {
             assert!(keytab.newest().unwrap().checksum(Usage::Ticket, b"").is_ok(), "seed {seed}");
         }
     }
 }
 
 #[test]
-fn each_of_two_keys_with_one_version_number_opens_its_tickets() {
+fn tries_all_keys_with_same_version() {
     let file = keytab_file(&[("a/h", 1, 18, &[1; 32]), ("a/h", 1, 18, &[2; 32])]);
     let keytab = Keytab::parse(&file, name("a/h")).unwrap();
     for (byte, opens) in [(1, true), (2, true), (3, false)] {

@@ -1,7 +1,7 @@
 use security::sasl::{Accounts, Proved, Refusal, ServerExchange, Step};
 
-use super::site::{Broker, MINUTE, NOW, Order, VALID};
-use super::{Rng, damaged, name};
+use super::fixture::{Broker, MINUTE, NOW, TicketSpec, VALID};
+use super::{Rng, corrupt, name};
 use crate::{Established, Initiator, KerberosError, Ticket};
 
 fn continued(step: Step) -> (ServerExchange, Vec<u8>) {
@@ -28,35 +28,39 @@ fn is_ann(step: &Result<Step, Refusal>) -> bool {
 #[test]
 fn accepts_ticket_for_any_keytab_key_within_clock_skew() {
     let broker = Broker::new();
-    for (order, clock) in [
+    for (spec, clock) in [
         (VALID, NOW - 5 * MINUTE),
-        (Order { version: 3, key: 3, ends: NOW - 4 * MINUTE, ..VALID }, NOW),
-        (Order { version: 7, key: 3, starts: NOW + 4 * MINUTE, ..VALID }, NOW + 5 * MINUTE),
+        (TicketSpec { version: 3, key: 3, ends: NOW - 4 * MINUTE, ..VALID }, NOW),
+        (TicketSpec { version: 7, key: 3, starts: NOW + 4 * MINUTE, ..VALID }, NOW + 5 * MINUTE),
     ] {
-        let (exchange, client, offer) = offered(&broker, &order.ticket(), clock).unwrap();
+        let (exchange, client, offer) = offered(&broker, &spec.ticket(), clock).unwrap();
         assert!(is_ann(&exchange.step(&client.choose(&offer).unwrap(), &broker)));
     }
 }
 
 #[test]
 fn rejections_report_their_cause() {
-    let of_another = Ticket { client: name("bob"), ..VALID.ticket() };
+    let other_client = Ticket { client: name("bob"), ..VALID.ticket() };
     for (ticket, clock, cause) in [
-        (Order { service: "web/h", key: 9, ..VALID }.ticket(), NOW, "another service, web/h@HOME"),
-        (Order { key: 9, ..VALID }.ticket(), NOW, "another key"),
-        (Order { version: 1, key: 1, ..VALID }.ticket(), NOW, "no key of version 1"),
-        (Order { kind: 23, ..VALID }.ticket(), NOW, "arcfour-hmac (23) is not supported"),
-        (Order { ends: NOW - 6 * MINUTE, ..VALID }.ticket(), NOW, "expired"),
-        (Order { starts: NOW + 6 * MINUTE, ..VALID }.ticket(), NOW, "not valid yet"),
-        (Order { flags: 1, ..VALID }.ticket(), NOW, "not valid yet"),
-        (Order { client: "ann@AWAY", ..VALID }.ticket(), NOW, "no rule"),
+        (
+            TicketSpec { service: "web/h", key: 9, ..VALID }.ticket(),
+            NOW,
+            "another service, web/h@HOME",
+        ),
+        (TicketSpec { key: 9, ..VALID }.ticket(), NOW, "another key"),
+        (TicketSpec { version: 1, key: 1, ..VALID }.ticket(), NOW, "no key of version 1"),
+        (TicketSpec { kind: 23, ..VALID }.ticket(), NOW, "arcfour-hmac (23) is not supported"),
+        (TicketSpec { ends: NOW - 6 * MINUTE, ..VALID }.ticket(), NOW, "expired"),
+        (TicketSpec { starts: NOW + 6 * MINUTE, ..VALID }.ticket(), NOW, "not valid yet"),
+        (TicketSpec { flags: 1, ..VALID }.ticket(), NOW, "not valid yet"),
+        (TicketSpec { client: "ann@AWAY", ..VALID }.ticket(), NOW, "no rule"),
         (VALID.ticket(), NOW - 6 * MINUTE, "by 360 s"),
         (VALID.ticket(), NOW + 6 * MINUTE, "by 360 s"),
-        (of_another, NOW, "another client"),
+        (other_client, NOW, "another client"),
     ] {
-        let refusal = offered(&Broker::new(), &ticket, clock).unwrap_err();
-        assert!(refusal.cause.contains(cause), "{refusal:?}");
-        assert_eq!(refusal.is_temporary, cause == "not valid yet");
+        let error = offered(&Broker::new(), &ticket, clock).unwrap_err();
+        assert!(error.cause.contains(cause), "{error:?}");
+        assert_eq!(error.is_temporary, cause == "not valid yet");
     }
 }
 
@@ -96,8 +100,8 @@ fn rejects_mutated_replays() {
     let (_, client, offer) = offered(&broker, &ticket, NOW).unwrap();
     for seed in 0..2000 {
         let rng = &mut Rng::with_seed(seed);
-        assert!(broker.ticket(&damaged(&token, rng)).is_err(), "seed {seed}");
-        let payload = client.0.unwrap(&damaged(&offer, rng));
+        assert!(broker.ticket(&corrupt(&token, rng)).is_err(), "seed {seed}");
+        let payload = client.0.unwrap(&corrupt(&offer, rng));
         assert!(payload.ok().is_none_or(|payload| payload == [1, 0, 0, 0]), "seed {seed}");
     }
     assert!(broker.ticket(&vec![0x60; 1 << 20]).is_err());

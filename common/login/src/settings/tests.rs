@@ -18,8 +18,8 @@ fn security_settings_are_never_ignored() {
 
 #[test]
 fn parses_lists_and_names_invalid_one() {
-    let given = properties(&[(SUPER_USERS, "User:CN=a,O=b; User:vltava:operator")]);
-    let settings = Settings::new(&given, "a:1, SSL://[::1]:2").unwrap();
+    let non_empty = properties(&[(SUPER_USERS, "User:CN=a,O=b; User:vltava:operator")]);
+    let settings = Settings::new(&non_empty, "a:1, SSL://[::1]:2").unwrap();
     assert_eq!(settings.super_users, ["CN=a,O=b", "vltava:operator"].map(Principal::user));
     assert_eq!(settings.servers, ["a:1", "[::1]:2"]);
     assert_eq!(settings.mechanisms, [Mechanism::ScramSha512, Mechanism::ScramSha256]);
@@ -30,8 +30,8 @@ fn parses_lists_and_names_invalid_one() {
 
 #[test]
 fn https_keys_replace_all_client_keys() {
-    let mut given = properties(&[("ssl.a", "1"), ("ssl.b", "2"), ("sasl.c", "3")]);
-    assert_eq!(tls(&given), properties(&[("ssl.a", "1"), ("ssl.b", "2")]));
-    given.insert("listeners.https.ssl.a".to_owned(), "4".to_owned());
-    assert_eq!(tls(&given), properties(&[("ssl.a", "4")]));
+    let mut non_empty = properties(&[("ssl.a", "1"), ("ssl.b", "2"), ("sasl.c", "3")]);
+    assert_eq!(tls(&non_empty), properties(&[("ssl.a", "1"), ("ssl.b", "2")]));
+    non_empty.insert("listeners.https.ssl.a".to_owned(), "4".to_owned());
+    assert_eq!(tls(&non_empty), properties(&[("ssl.a", "4")]));
 }

@@ -325,7 +325,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn large_bytes_are_shared_and_the_length_is_right() {
+    fn shares_large_bytes_and_counts_their_length() {
         let large = Bytes::from(vec![7; ZERO_COPY_FROM_BYTES]);
         let mut e = Encoder::new();
         e.i32(0);
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tagged_field_is_preceded_by_its_size() {
+    fn prefixes_tagged_field_with_size() {
         let mut e = Encoder::new();
         e.tagged_field(5, |e| {
             e.raw(&[9; 200]);
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn too_long_a_string_is_an_error() {
+    fn rejects_oversized_string() {
         let text = "x".repeat(40_000);
         assert_eq!(
             Encoder::new().str(&text, true),

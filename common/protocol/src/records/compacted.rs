@@ -257,13 +257,13 @@ mod tests {
             let batch = batch(codec, &[("a", Some("1")), ("b", Some("2")), ("a", Some("3"))]);
             assert_eq!(batch.retain(|_| true, 9_000).unwrap(), Retained::All);
             assert_eq!(batch.retain(|_| false, 9_000).unwrap(), Retained::None);
-            let Retained::Some(left) = batch.retain(|r| r.offset != 50, 9_000).unwrap() else {
+            let Retained::Some(remaining) = batch.retain(|r| r.offset != 50, 9_000).unwrap() else {
                 panic!("two are left")
             };
-            let left = Batch::parse(&left).unwrap();
-            left.verify_crc().unwrap();
-            assert_eq!(records(&left), records(&batch)[1..]);
-            let (old, new) = (batch.header(), left.header());
+            let remaining = Batch::parse(&remaining).unwrap();
+            remaining.verify_crc().unwrap();
+            assert_eq!(records(&remaining), records(&batch)[1..]);
+            let (old, new) = (batch.header(), remaining.header());
             assert_eq!((new.base_offset, new.last_offset()), (50, 52));
             assert_eq!((new.last_sequence(), new.producer_id), (old.last_sequence(), 7));
             assert_eq!((new.record_count, new.partition_leader_epoch), (2, 3));
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn an_emptied_batch_keeps_its_offsets_and_its_producer() {
+    fn emptied_batch_keeps_offsets_and_producer() {
         let empty = Batch::parse(&batch(Compression::Lz4, &[("a", Some("1"))]).emptied()).unwrap();
         empty.verify_crc().unwrap();
         assert_eq!(empty.records().unwrap().count(), 0);

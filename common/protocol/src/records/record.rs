@@ -68,8 +68,8 @@ impl RecordIter {
     /// Validates and returns up to `max` records, at least one, without decoding them. The records
     /// that precede a malformed one are returned before its error.
     pub fn next_encoded(&mut self, max: usize) -> Option<Result<EncodedRecords, RecordsError>> {
-        let left = usize::try_from(self.batch.header().record_count - self.index).ok()?;
-        let count = Some(left.min(max.max(1))).filter(|count| *count > 0)?;
+        let remaining = usize::try_from(self.batch.header().record_count - self.index).ok()?;
+        let count = Some(remaining.min(max.max(1))).filter(|count| *count > 0)?;
         let mut entries = Vec::with_capacity(count.min(self.body.len() / MIN_RECORD_BYTES));
         for _ in 0..count {
             match self.scan() {

@@ -60,9 +60,9 @@ proptest! {
             prop_assert_eq!(record.key.as_deref(), key.as_deref());
             prop_assert_eq!(record.value.as_deref(), value.as_deref());
             prop_assert_eq!(record.headers.len(), headers.len());
-            for ((name, value), (want_name, want_value)) in record.headers.iter().zip(headers) {
-                prop_assert_eq!(name.as_str(), want_name.as_str());
-                prop_assert_eq!(value.as_deref(), want_value.as_deref());
+            for ((name, value), (expected_name, expected_value)) in record.headers.iter().zip(headers) {
+                prop_assert_eq!(name.as_str(), expected_name.as_str());
+                prop_assert_eq!(value.as_deref(), expected_value.as_deref());
             }
         }
         let body = record_body(batch.header(), &bytes, usize::MAX - 1).unwrap();
@@ -133,7 +133,7 @@ fn limits_decompressed_size() {
 }
 
 #[test]
-fn raw_snappy_is_read_too() {
+fn reads_raw_snappy() {
     let raw = snap::raw::Encoder::new().compress_vec(b"hello hello hello").unwrap();
     let out = Compression::Snappy.decompress(&Bytes::from(raw), 100).unwrap();
     assert_eq!(&out[..], b"hello hello hello");
@@ -171,7 +171,7 @@ fn sequences_wrap_to_zero() {
 }
 
 #[test]
-fn a_batch_that_is_cut_off_ends_the_iteration() {
+fn truncated_batch_ends_iteration() {
     let one = build(Compression::None, &[(0, None, Some(b"a".to_vec()), vec![])]);
     let mut two = one.to_vec();
     two.extend_from_slice(&one[..one.len() - 1]);

@@ -84,7 +84,7 @@ fn generated_messages_match_definitions() {
 }
 
 #[test]
-fn bytes_made_from_the_definitions_round_trip() {
+fn schema_generated_bytes_round_trip() {
     let mut checked = 0_u32;
     for message in schema::all() {
         for version in message.versions() {
@@ -129,7 +129,7 @@ fn reports_truncated_message() {
 }
 
 #[test]
-fn no_bytes_make_the_decoder_panic() {
+fn decoder_never_panics() {
     let mut random = fastrand::Rng::with_seed(42);
     let mut refused = 0_u32;
     for message in schema::all() {

@@ -54,10 +54,10 @@ impl Message {
 
 /// Returns all current Kafka messages and Vltava's extensions.
 pub(crate) fn all() -> Vec<Message> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("schemas");
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("schemas");
     let mut all = Vec::new();
-    let own = fs::read_dir(folder.join("own")).unwrap();
-    for entry in fs::read_dir(&folder).unwrap().chain(own) {
+    let own = fs::read_dir(dir.join("own")).unwrap();
+    for entry in fs::read_dir(&dir).unwrap().chain(own) {
         let path = entry.unwrap().path();
         if path.extension().is_none_or(|e| e != "json") {
             continue;

@@ -72,8 +72,8 @@ impl Writer<'_> {
         match ty.strip_prefix("[]") {
             Some(_) if null => self.len(None, compact),
             Some(element) => {
-                let most = if depth < 2 { 3 } else { 2 };
-                let count = self.random.usize(usize::from(set)..=most);
+                let max = if depth < 2 { 3 } else { 2 };
+                let count = self.random.usize(usize::from(set)..=max);
                 self.len(Some(count), compact);
                 for _ in 0..count {
                     self.value(field, element, compact, depth, set);
@@ -120,8 +120,8 @@ impl Writer<'_> {
             }
             "bytes" | "records" => {
                 // Sometimes long enough for a separate segment.
-                let most = if self.random.u8(0..50) == 0 { 9000 } else { 300 };
-                let len = self.random.usize(usize::from(set)..most);
+                let max = if self.random.u8(0..50) == 0 { 9000 } else { 300 };
+                let len = self.random.usize(usize::from(set)..max);
                 self.len(Some(len), compact);
                 let content: Vec<u8> = (0..len).map(|_| self.random.u8(..)).collect();
                 self.bytes.extend(content);

@@ -37,7 +37,7 @@ impl Authorizer {
         principal: &Principal,
         address: IpAddr,
         operation: Operation,
-        of: ResourceType,
+        resource_type: ResourceType,
         name: &str,
     ) -> bool {
         if self.is_super_user(principal) {
@@ -48,22 +48,22 @@ impl Authorizer {
             found.allowed |= more.allowed;
             found.denied |= more.denied;
         };
-        for rights in acls.rights(principal, address, of) {
-            for (is_whole, of_name) in rights.path(name.as_bytes()) {
-                add(of_name.prefixed);
-                if is_whole {
-                    add(of_name.literal);
+        for permissions in acls.permissions(principal, address, resource_type) {
+            for (is_exact, patterns) in permissions.path(name.as_bytes()) {
+                add(patterns.prefixed);
+                if is_exact {
+                    add(patterns.literal);
                 }
             }
-            if let Some(every) = rights.get(WILDCARD.as_bytes()) {
-                add(every.literal);
+            if let Some(wildcard) = permissions.get(WILDCARD.as_bytes()) {
+                add(wildcard.literal);
             }
         }
         if found.denied & including(operation) != 0 {
             return false;
         }
         found.allowed & implying(operation) != 0
-            || (self.allow_if_no_acl && !acls.has_acl_for(of, name))
+            || (self.allow_if_no_acl && !acls.has_acl_for(resource_type, name))
     }
 
     /// Returns whether the operation is authorized on any resource of a type, existing or not.
@@ -73,27 +73,33 @@ impl Authorizer {
         principal: &Principal,
         address: IpAddr,
         operation: Operation,
-        of: ResourceType,
+        resource_type: ResourceType,
     ) -> bool {
-        if self.allows(acls, principal, address, operation, of, ANY_NAME) {
+        if self.allows(acls, principal, address, operation, resource_type, ANY_NAME) {
             return true;
         }
-        let (rights, wanted) = (acls.rights(principal, address, of), including(operation));
+        let (permissions, mask) =
+            (acls.permissions(principal, address, resource_type), including(operation));
         let is_denied = |name: &[u8], is_literal: bool| {
-            rights.clone().flat_map(|rights| rights.path(name)).any(|(is_whole, of_name)| {
-                let literal = if is_literal && is_whole { of_name.literal.denied } else { 0 };
-                (of_name.prefixed.denied | literal) & wanted != 0
-            })
+            permissions.clone().flat_map(|permissions| permissions.path(name)).any(
+                |(is_exact, patterns)| {
+                    let literal = if is_literal && is_exact { patterns.literal.denied } else { 0 };
+                    (patterns.prefixed.denied | literal) & mask != 0
+                },
+            )
         };
-        let every = || rights.clone().filter_map(|rights| rights.get(WILDCARD.as_bytes()));
-        if every().any(|every| every.literal.denied & wanted != 0) {
+        let wildcard =
+            || permissions.clone().filter_map(|permissions| permissions.get(WILDCARD.as_bytes()));
+        if wildcard().any(|wildcard| wildcard.literal.denied & mask != 0) {
             return false;
         }
-        every().any(|every| every.literal.allowed & wanted != 0)
-            || rights.clone().flat_map(|rights| rights.entries()).any(|(name, of_name)| {
-                (of_name.literal.allowed & wanted != 0 && !is_denied(&name, true))
-                    || (of_name.prefixed.allowed & wanted != 0 && !is_denied(&name, false))
-            })
+        wildcard().any(|wildcard| wildcard.literal.allowed & mask != 0)
+            || permissions.clone().flat_map(|permissions| permissions.entries()).any(
+                |(name, patterns)| {
+                    (patterns.literal.allowed & mask != 0 && !is_denied(&name, true))
+                        || (patterns.prefixed.allowed & mask != 0 && !is_denied(&name, false))
+                },
+            )
     }
 }
 

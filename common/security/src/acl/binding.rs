@@ -81,11 +81,11 @@ impl Acl {
     pub fn allow(
         principal: &Principal,
         operation: Operation,
-        of: ResourceType,
+        resource_type: ResourceType,
         name: &str,
     ) -> Self {
         Self {
-            resource_type: of,
+            resource_type,
             resource_name: name.to_owned(),
             pattern_type: PatternType::Literal,
             principal: principal.clone(),

@@ -101,23 +101,23 @@ impl AclFilter {
 
     /// Returns whether `acl` matches the filter.
     pub fn matches(&self, acl: &Acl) -> bool {
-        self.resource_type.is_none_or(|wanted| wanted == acl.resource_type)
-            && self.operation.is_none_or(|wanted| wanted == acl.operation)
-            && self.permission.is_none_or(|wanted| wanted == acl.permission)
-            && self.principal.as_ref().is_none_or(|wanted| wanted == acl.principal.as_str())
-            && self.host.as_ref().is_none_or(|wanted| *wanted == acl.host)
+        self.resource_type.is_none_or(|expected| expected == acl.resource_type)
+            && self.operation.is_none_or(|expected| expected == acl.operation)
+            && self.permission.is_none_or(|expected| expected == acl.permission)
+            && self.principal.as_ref().is_none_or(|expected| expected == acl.principal.as_str())
+            && self.host.as_ref().is_none_or(|expected| *expected == acl.host)
             && self.matches_pattern(acl.pattern_type, &acl.resource_name)
     }
 
     fn matches_pattern(&self, pattern: PatternType, name: &str) -> bool {
-        let wanted = self.resource_name.as_deref();
-        let is_named = wanted.is_none_or(|wanted| wanted == name);
+        let expected = self.resource_name.as_deref();
+        let is_named = expected.is_none_or(|expected| expected == name);
         match (self.pattern, pattern) {
             (PatternFilter::Any, _) => is_named,
             (PatternFilter::Only(only), _) => only == pattern && is_named,
             (PatternFilter::Match, PatternType::Literal) => is_named || name == WILDCARD,
             (PatternFilter::Match, PatternType::Prefixed) => {
-                wanted.is_none_or(|wanted| wanted.starts_with(name))
+                expected.is_none_or(|expected| expected.starts_with(name))
             }
         }
     }

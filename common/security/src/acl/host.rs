@@ -5,10 +5,10 @@ use std::net::IpAddr;
 use super::WILDCARD;
 
 /// The key of [`WILDCARD`].
-pub(super) const EVERY_HOST: &[u8] = &[];
+pub(super) const WILDCARD_HOST: &[u8] = &[];
 
 /// Returns an address's key. An IPv4 address equals its IPv6-mapped form.
-pub(super) fn key_of_address(address: IpAddr) -> [u8; 16] {
+pub(super) fn address_key(address: IpAddr) -> [u8; 16] {
     match address {
         IpAddr::V4(address) => address.to_ipv6_mapped().octets(),
         IpAddr::V6(address) => address.octets(),
@@ -17,16 +17,16 @@ pub(super) fn key_of_address(address: IpAddr) -> [u8; 16] {
 
 /// Returns an ACL host's key, or `None` if it cannot match. Kafka compares strings, so only Java's
 /// format matches.
-pub(super) fn key_of_text(host: &str) -> Option<Vec<u8>> {
+pub(super) fn host_key(host: &str) -> Option<Vec<u8>> {
     if host == WILDCARD {
-        return Some(EVERY_HOST.to_vec());
+        return Some(WILDCARD_HOST.to_vec());
     }
     let address = host.parse().ok()?;
-    (as_java_writes(address) == host).then(|| key_of_address(address).to_vec())
+    (format_like_java(address) == host).then(|| address_key(address).to_vec())
 }
 
 /// Formats an address as Java does, with all eight IPv6 groups: `0:0:0:0:0:0:0:1`.
-fn as_java_writes(address: IpAddr) -> String {
+fn format_like_java(address: IpAddr) -> String {
     match address.to_canonical() {
         IpAddr::V4(address) => address.to_string(),
         IpAddr::V6(address) => address.segments().map(|group| format!("{group:x}")).join(":"),

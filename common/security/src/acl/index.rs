@@ -3,31 +3,31 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use super::host::{self, EVERY_HOST};
+use super::host::{self, WILDCARD_HOST};
 use super::trie::Trie;
 use super::{Acl, Operation, PatternType, Permission, ResourceType, WILDCARD};
 use crate::Principal;
 
-const EVERYBODY: &str = "User:*";
+const WILDCARD_PRINCIPAL: &str = "User:*";
 
 /// A persistent set of ACLs. Clones are cheap, and an update copies only one path.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AclIndex {
     /// Indexed by resource type code.
-    types: [OfType; 8],
+    types: [TypeIndex; 8],
     len: usize,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-struct OfType {
+struct TypeIndex {
     /// By resource name.
     acls: Trie<Patterns<Trie<Option<Arc<Acl>>>>>,
     /// By principal, then host.
-    rights: Trie<Trie<Rights>>,
+    permissions: Trie<Trie<Permissions>>,
 }
 
 /// Permissions of one principal and host, by resource name.
-pub(super) type Rights = Trie<Patterns<Operations>>;
+pub(super) type Permissions = Trie<Patterns<Operations>>;
 
 /// One value per pattern type.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -49,7 +49,7 @@ pub(super) const fn bit(operation: Operation) -> u32 {
 }
 
 impl<T> Patterns<T> {
-    fn of(&mut self, pattern: PatternType) -> &mut T {
+    fn get_mut(&mut self, pattern: PatternType) -> &mut T {
         match pattern {
             PatternType::Literal => &mut self.literal,
             PatternType::Prefixed => &mut self.prefixed,
@@ -70,24 +70,25 @@ impl AclIndex {
 
     /// Iterates over all ACLs, grouped by resource pattern.
     pub fn iter(&self) -> impl Iterator<Item = &Acl> {
-        let names = self.types.iter().flat_map(|of_type| of_type.acls.entries());
-        let patterns = names.flat_map(|(_, of_name)| [&of_name.literal, &of_name.prefixed]);
-        patterns.flat_map(Trie::entries).filter_map(|(_, acl)| acl.as_deref())
+        let names = self.types.iter().flat_map(|type_index| type_index.acls.entries());
+        let by_pattern = names.flat_map(|(_, patterns)| [&patterns.literal, &patterns.prefixed]);
+        by_pattern.flat_map(Trie::entries).filter_map(|(_, acl)| acl.as_deref())
     }
 
     /// Iterates over the ACLs whose literal pattern is exactly `name`.
-    pub fn literal(&self, of: ResourceType, name: &str) -> impl Iterator<Item = &Acl> {
-        let of_name = self.types[of as usize].acls.get(name.as_bytes());
-        let entries = of_name.into_iter().flat_map(|of_name| of_name.literal.entries());
+    pub fn literal(&self, resource_type: ResourceType, name: &str) -> impl Iterator<Item = &Acl> {
+        let patterns = self.types[resource_type as usize].acls.get(name.as_bytes());
+        let entries = patterns.into_iter().flat_map(|patterns| patterns.literal.entries());
         entries.filter_map(|(_, acl)| acl.as_deref())
     }
 
     /// Returns whether `acl` is present.
     pub fn contains(&self, acl: &Acl) -> bool {
-        let of_name = self.types[acl.resource_type as usize].acls.get(acl.resource_name.as_bytes());
-        let acls = of_name.map(|of_name| match acl.pattern_type {
-            PatternType::Literal => &of_name.literal,
-            PatternType::Prefixed => &of_name.prefixed,
+        let patterns =
+            self.types[acl.resource_type as usize].acls.get(acl.resource_name.as_bytes());
+        let acls = patterns.map(|patterns| match acl.pattern_type {
+            PatternType::Literal => &patterns.literal,
+            PatternType::Prefixed => &patterns.prefixed,
         });
         acls.and_then(|acls| acls.get(&key(acl))).is_some_and(Option::is_some)
     }
@@ -102,53 +103,53 @@ impl AclIndex {
         self.set(acl, false)
     }
 
-    fn set(&mut self, acl: &Acl, is_there: bool) -> bool {
-        let of_type = &mut self.types[acl.resource_type as usize];
+    fn set(&mut self, acl: &Acl, is_present: bool) -> bool {
+        let type_index = &mut self.types[acl.resource_type as usize];
         let (name, principal) = (acl.resource_name.as_bytes(), acl.principal.as_str().as_bytes());
-        let mut was_there = false;
-        of_type.acls.update(name, |of_name| {
-            of_name.of(acl.pattern_type).update(&key(acl), |slot| {
-                was_there = slot.is_some();
-                *slot = is_there.then(|| Arc::new(acl.clone()));
+        let mut was_present = false;
+        type_index.acls.update(name, |patterns| {
+            patterns.get_mut(acl.pattern_type).update(&key(acl), |slot| {
+                was_present = slot.is_some();
+                *slot = is_present.then(|| Arc::new(acl.clone()));
             });
         });
-        if was_there == is_there {
+        if was_present == is_present {
             return false;
         }
-        self.len = if is_there { self.len + 1 } else { self.len - 1 };
-        let toggle = |of_name: &mut Patterns<Operations>| match acl.permission {
-            Permission::Allow => of_name.of(acl.pattern_type).allowed ^= bit(acl.operation),
-            Permission::Deny => of_name.of(acl.pattern_type).denied ^= bit(acl.operation),
+        self.len = if is_present { self.len + 1 } else { self.len - 1 };
+        let toggle = |patterns: &mut Patterns<Operations>| match acl.permission {
+            Permission::Allow => patterns.get_mut(acl.pattern_type).allowed ^= bit(acl.operation),
+            Permission::Deny => patterns.get_mut(acl.pattern_type).denied ^= bit(acl.operation),
         };
-        if let Some(host) = host::key_of_text(&acl.host) {
-            let of_host = |rights: &mut Rights| rights.update(name, toggle);
-            of_type.rights.update(principal, |hosts| hosts.update(&host, of_host));
+        if let Some(host) = host::host_key(&acl.host) {
+            let update_host = |permissions: &mut Permissions| permissions.update(name, toggle);
+            type_index.permissions.update(principal, |hosts| hosts.update(&host, update_host));
         }
         true
     }
 
     /// Returns a client's permissions, including those for the wildcard principal and host.
-    pub(super) fn rights(
+    pub(super) fn permissions(
         &self,
         principal: &Principal,
         address: IpAddr,
-        of: ResourceType,
-    ) -> impl Iterator<Item = &Rights> + Clone {
-        let by_principal = &self.types[of as usize].rights;
-        let host = host::key_of_address(address);
-        let found = [principal.as_str(), EVERYBODY].map(|principal| {
+        resource_type: ResourceType,
+    ) -> impl Iterator<Item = &Permissions> + Clone {
+        let by_principal = &self.types[resource_type as usize].permissions;
+        let host = host::address_key(address);
+        let found = [principal.as_str(), WILDCARD_PRINCIPAL].map(|principal| {
             let hosts = by_principal.get(principal.as_bytes());
-            hosts.map_or([None, None], |hosts| [hosts.get(EVERY_HOST), hosts.get(&host)])
+            hosts.map_or([None, None], |hosts| [hosts.get(WILDCARD_HOST), hosts.get(&host)])
         });
         found.into_iter().flatten().flatten()
     }
 
     /// Returns whether any principal has an ACL on this resource.
-    pub(super) fn has_acl_for(&self, of: ResourceType, name: &str) -> bool {
-        let acls = &self.types[of as usize].acls;
-        acls.get(WILDCARD.as_bytes()).is_some_and(|every| !every.literal.is_empty())
-            || acls.path(name.as_bytes()).any(|(is_whole, of_name)| {
-                !of_name.prefixed.is_empty() || (is_whole && !of_name.literal.is_empty())
+    pub(super) fn has_acl_for(&self, resource_type: ResourceType, name: &str) -> bool {
+        let acls = &self.types[resource_type as usize].acls;
+        acls.get(WILDCARD.as_bytes()).is_some_and(|wildcard| !wildcard.literal.is_empty())
+            || acls.path(name.as_bytes()).any(|(is_exact, patterns)| {
+                !patterns.prefixed.is_empty() || (is_exact && !patterns.literal.is_empty())
             })
     }
 }

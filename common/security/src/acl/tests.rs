@@ -16,12 +16,12 @@ const ADDRESSES: [(&str, &str); 4] = [
     ("::1", "0:0:0:0:0:0:0:1"),
 ];
 
-fn pick<T: Copy>(rng: &mut Rng, of: &[T]) -> T {
-    of[rng.usize(..of.len())]
+fn pick<T: Copy>(rng: &mut Rng, items: &[T]) -> T {
+    items[rng.usize(..items.len())]
 }
 
-fn name(rng: &mut Rng, least: usize) -> String {
-    (0..rng.usize(least..4)).map(|_| pick(rng, &['a', 'a', 'a', 'é', 'è', '*'])).collect()
+fn name(rng: &mut Rng, min: usize) -> String {
+    (0..rng.usize(min..4)).map(|_| pick(rng, &['a', 'a', 'a', 'é', 'è', '*'])).collect()
 }
 
 fn random_acl(rng: &mut Rng) -> Acl {
@@ -36,7 +36,7 @@ fn random_acl(rng: &mut Rng) -> Acl {
     }
 }
 
-fn is_about(acl: &Acl, name: &str) -> bool {
+fn applies_to(acl: &Acl, name: &str) -> bool {
     match acl.pattern_type {
         PatternType::Literal => acl.resource_name == name || acl.resource_name == "*",
         PatternType::Prefixed => name.starts_with(&acl.resource_name),
@@ -46,7 +46,8 @@ fn is_about(acl: &Acl, name: &str) -> bool {
 /// `own` is the subset of `all` that applies to the client.
 fn model(all: &[&Acl], own: &[&Acl], operation: Operation, name: &str, is_open: bool) -> bool {
     let has = |permission, operations: &[Operation]| {
-        let mut own = own.iter().filter(|acl| is_about(acl, name) && acl.permission == permission);
+        let mut own =
+            own.iter().filter(|acl| applies_to(acl, name) && acl.permission == permission);
         own.any(|acl| acl.operation == All || operations.contains(&acl.operation))
     };
     let allowing = match operation {
@@ -54,7 +55,7 @@ fn model(all: &[&Acl], own: &[&Acl], operation: Operation, name: &str, is_open: 
         DescribeConfigs => vec![DescribeConfigs, AlterConfigs],
         other => vec![other],
     };
-    let is_default = is_open && !all.iter().any(|acl| is_about(acl, name));
+    let is_default = is_open && !all.iter().any(|acl| applies_to(acl, name));
     !has(Permission::Deny, &[operation]) && (has(Permission::Allow, &allowing) || is_default)
 }
 
@@ -67,28 +68,28 @@ fn model_on_any(all: &[&Acl], own: &[&Acl], is_open: bool) -> bool {
 }
 
 fn check_decision(rng: &mut Rng, index: &AclIndex, acls: &BTreeSet<Acl>, seed: u64) {
-    let (is_open, of) = (rng.bool(), pick(rng, &ResourceType::ALL[..2]));
-    let who = Principal::user(pick(rng, &["a", "ab", "b"]));
+    let (is_open, resource_type) = (rng.bool(), pick(rng, &ResourceType::ALL[..2]));
+    let principal = Principal::user(pick(rng, &["a", "ab", "b"]));
     let (address, host) = pick(rng, &ADDRESSES);
     let (operation, name) = (pick(rng, &Operation::ALL[1..]), name(rng, 0));
-    let all: Vec<_> = acls.iter().filter(|acl| acl.resource_type == of).collect();
+    let all: Vec<_> = acls.iter().filter(|acl| acl.resource_type == resource_type).collect();
     let mut own = all.clone();
-    own.retain(|acl| acl.principal == who || acl.principal.as_str() == "User:*");
+    own.retain(|acl| acl.principal == principal || acl.principal.as_str() == "User:*");
     own.retain(|acl| acl.host == "*" || acl.host == host);
     let (root, address) = (Principal::user("root"), address.parse().unwrap());
     let authorizer = Authorizer::new([root.clone()], is_open);
-    let allowed = authorizer.allows(index, &who, address, operation, of, &name);
+    let allowed = authorizer.allows(index, &principal, address, operation, resource_type, &name);
     assert_eq!(allowed, model(&all, &own, operation, &name, is_open), "seed {seed}");
-    let on_any = authorizer.allows_on_any(index, &who, address, Write, of);
+    let on_any = authorizer.allows_on_any(index, &principal, address, Write, resource_type);
     assert_eq!(on_any, model_on_any(&all, &own, is_open), "seed {seed}");
-    assert!(authorizer.allows(index, &root, address, operation, of, &name));
+    assert!(authorizer.allows(index, &root, address, operation, resource_type, &name));
 
     let matching = AclFilter {
         resource_name: Some(name.clone()),
         pattern: PatternFilter::Match,
         ..AclFilter::any()
     };
-    assert!(acls.iter().all(|acl| matching.matches(acl) == is_about(acl, &name)), "seed {seed}");
+    assert!(acls.iter().all(|acl| matching.matches(acl) == applies_to(acl, &name)), "seed {seed}");
 }
 
 #[test]
@@ -117,7 +118,7 @@ fn decisions_match_model_and_clones_are_isolated() {
 }
 
 #[test]
-fn a_changed_clone_shares_the_other_acls() {
+fn modified_clone_shares_unchanged_acls() {
     let acl = |n| Acl::allow(&Principal::user(&format!("u{n}")), Read, ResourceType::Topic, "t");
     let index: AclIndex = (0..1000).map(acl).collect();
     let mut changed = index.clone();

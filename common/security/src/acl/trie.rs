@@ -22,7 +22,7 @@ impl<V: Clone + Default + PartialEq> Trie<V> {
     }
 
     pub(super) fn get(&self, key: &[u8]) -> Option<&V> {
-        self.path(key).find_map(|(is_whole, value)| is_whole.then_some(value))
+        self.path(key).find_map(|(is_exact, value)| is_exact.then_some(value))
     }
 
     /// Yields the value of each prefix of `name` and whether it is an exact match. May include
@@ -41,14 +41,14 @@ impl<V: Clone + Default + PartialEq> Trie<V> {
 
     /// Yields the entries in key order. May include default values.
     pub(super) fn entries(&self) -> impl Iterator<Item = (Vec<u8>, &V)> {
-        let mut left: Vec<_> = self.0.as_deref().map(|root| (0, root)).into_iter().collect();
+        let mut stack: Vec<_> = self.0.as_deref().map(|root| (0, root)).into_iter().collect();
         let mut key = Vec::new();
         std::iter::from_fn(move || {
-            let (above, node) = left.pop()?;
+            let (above, node) = stack.pop()?;
             key.truncate(above);
             key.extend_from_slice(&node.label);
             let children = node.children.iter().rev().filter_map(|(_, child)| child.0.as_deref());
-            left.extend(children.map(|child| (key.len(), child)));
+            stack.extend(children.map(|child| (key.len(), child)));
             Some((key.clone(), &node.value))
         })
     }

@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_debt_is_paid_at_the_rate_of_the_quota() {
+    fn repays_debt_at_quota_rate() {
         let (mut bucket, windows) = (Bucket::default(), Windows::new(100, 1));
         bucket.record(500.0, 5.0, 0);
         assert_eq!(bucket.delay_ms(5.0, windows, 0), 0);

@@ -114,14 +114,14 @@ mod tests {
 
     #[test]
     fn rejects_invalid_entities_with_cause() {
-        let refused = |parts: &[(&str, Option<&str>)]| Entity::from_parts(parts.to_vec()).err();
-        assert_eq!(refused(&[]), Some(QuotaError::EmptyEntity));
-        assert_eq!(refused(&[("group", None)]), Some(QuotaError::UnknownType("group".into())));
-        assert_eq!(refused(&[("user", Some(""))]), Some(QuotaError::EmptyName(EntityType::User)));
-        assert_eq!(refused(&[("ip", None), ("user", None)]), Some(QuotaError::AddressCombined));
-        assert_eq!(refused(&[("ip", Some("a b"))]), Some(QuotaError::NotAnAddress("a b".into())));
-        assert_eq!(refused(&[("ip", None); 2]), Some(QuotaError::TypeTwice(EntityType::Ip)));
-        assert_eq!(refused(&[("client-id", None), ("user", Some("a"))]), None);
+        let error = |parts: &[(&str, Option<&str>)]| Entity::from_parts(parts.to_vec()).err();
+        assert_eq!(error(&[]), Some(QuotaError::EmptyEntity));
+        assert_eq!(error(&[("group", None)]), Some(QuotaError::UnknownType("group".into())));
+        assert_eq!(error(&[("user", Some(""))]), Some(QuotaError::EmptyName(EntityType::User)));
+        assert_eq!(error(&[("ip", None), ("user", None)]), Some(QuotaError::AddressCombined));
+        assert_eq!(error(&[("ip", Some("a b"))]), Some(QuotaError::NotAnAddress("a b".into())));
+        assert_eq!(error(&[("ip", None); 2]), Some(QuotaError::TypeTwice(EntityType::Ip)));
+        assert_eq!(error(&[("client-id", None), ("user", Some("a"))]), None);
     }
 
     #[test]

@@ -47,7 +47,7 @@ impl Filter {
     ) -> Result<Self, QuotaError> {
         let components = by_type(components.into_iter().map(|(entity_type, match_type, name)| {
             let entity_type = EntityType::named(entity_type)?;
-            let wanted = match (match_type, name) {
+            let condition = match (match_type, name) {
                 // An invalid name matches nothing.
                 (EXACT, Some(name)) => {
                     Match::Exact(entity_type.canonical(name).unwrap_or_else(|_| name.to_owned()))
@@ -56,14 +56,14 @@ impl Filter {
                 (ANY, None) => Match::Any,
                 _ => return Err(QuotaError::MatchType(match_type)),
             };
-            Ok((entity_type, wanted))
+            Ok((entity_type, condition))
         }))?;
         Ok(Self { components, is_strict })
     }
 
     /// Returns the protocol (entity type, match type, name) components.
     pub fn components(&self) -> impl Iterator<Item = (&str, i8, Option<&str>)> {
-        self.components.iter().map(|(entity_type, wanted)| match wanted {
+        self.components.iter().map(|(entity_type, condition)| match condition {
             Match::Exact(name) => (entity_type.name(), EXACT, Some(name.as_str())),
             Match::Default => (entity_type.name(), DEFAULT, None),
             Match::Any => (entity_type.name(), ANY, None),
@@ -77,9 +77,9 @@ impl Filter {
 
     /// Returns whether `entity` matches.
     pub fn matches(&self, entity: &Entity) -> bool {
-        let fits = |(entity_type, wanted): (&EntityType, &Match)| {
-            entity.part(*entity_type).is_some_and(|name| match wanted {
-                Match::Exact(wanted) => name.as_ref() == Some(wanted),
+        let fits = |(entity_type, condition): (&EntityType, &Match)| {
+            entity.part(*entity_type).is_some_and(|name| match condition {
+                Match::Exact(condition) => name.as_ref() == Some(condition),
                 Match::Default => name.is_none(),
                 Match::Any => true,
             })
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_match_type_must_fit_its_name() {
+    fn rejects_match_type_inconsistent_with_name() {
         for (match_type, name) in [(EXACT, None), (DEFAULT, Some("a")), (ANY, Some("a")), (3, None)]
         {
             let filter = Filter::from_components([("user", match_type, name)], false);

@@ -41,7 +41,7 @@ impl Kind {
     }
 
     /// Returns the kind for `key` if it is valid for `entity`.
-    fn of(entity: &Entity, key: &str) -> Option<Self> {
+    fn for_key(entity: &Entity, key: &str) -> Option<Self> {
         let is_address = entity.part(EntityType::Ip).is_some();
         let found = Self::ALL.into_iter().find(|kind| kind.key() == key);
         found.filter(|kind| (*kind == Self::Connection) == is_address)
@@ -51,13 +51,13 @@ impl Kind {
         if !value.is_finite() || value <= 0.0 {
             return Err(QuotaError::NotPositive(self));
         }
-        let most = match self {
+        let max = match self {
             Self::Produce | Self::Fetch => i64::MAX,
             Self::Connection => i64::from(i32::MAX),
             Self::Request | Self::Mutation => return Ok(value),
         };
-        if value < 1.0 || value > most as f64 || value.fract() > 1e-6 {
-            return Err(QuotaError::NotWhole(self, most));
+        if value < 1.0 || value > max as f64 || value.fract() > 1e-6 {
+            return Err(QuotaError::NotWhole(self, max));
         }
         Ok(value)
     }
@@ -97,7 +97,7 @@ impl Limits {
             if !seen.insert(key) {
                 return Err(QuotaError::KeyTwice(key.to_owned()));
             }
-            match Kind::of(entity, key) {
+            match Kind::for_key(entity, key) {
                 Some(kind) => self.0[kind as usize] = value.map(|v| kind.check(v)).transpose()?,
                 None if value.is_none() => {}
                 None => return Err(QuotaError::UnknownKey(key.to_owned())),

@@ -51,7 +51,7 @@ pub trait Meter: Default {
 pub struct Meters<M> {
     windows: Windows,
     /// By a keyed hash of the owner: a long client id takes no more memory than a short one.
-    own: HashMap<u64, M>,
+    dedicated: HashMap<u64, M>,
     shared: HashMap<u64, M>,
     expired_ms: u64,
 }
@@ -59,7 +59,7 @@ pub struct Meters<M> {
 impl<M: Meter> Meters<M> {
     /// Creates an empty set of meters.
     pub fn new(windows: Windows) -> Self {
-        Self { windows, own: HashMap::new(), shared: HashMap::new(), expired_ms: 0 }
+        Self { windows, dedicated: HashMap::new(), shared: HashMap::new(), expired_ms: 0 }
     }
 
     /// Returns the sample windows.
@@ -72,18 +72,18 @@ impl<M: Meter> Meters<M> {
         if now_ms.saturating_sub(self.expired_ms) >= self.windows.total_ms() {
             self.expire(now_ms);
         }
-        let key = self.own.hasher().hash_one(owner);
-        if self.own.len() < MAX_METERS || self.own.contains_key(&key) {
-            return self.own.entry(key).or_default();
+        let key = self.dedicated.hasher().hash_one(owner);
+        if self.dedicated.len() < MAX_METERS || self.dedicated.contains_key(&key) {
+            return self.dedicated.entry(key).or_default();
         }
         let wider = if owner.user.is_some() { Owner { client_id: None, ..owner } } else { owner };
-        let key = self.own.hasher().hash_one(wider) % SHARED_METERS;
+        let key = self.dedicated.hasher().hash_one(wider) % SHARED_METERS;
         self.shared.entry(key).or_default()
     }
 
     fn expire(&mut self, now_ms: u64) {
         self.expired_ms = now_ms;
-        for meters in [&mut self.own, &mut self.shared] {
+        for meters in [&mut self.dedicated, &mut self.shared] {
             meters.retain(|_, meter| !meter.is_idle(self.windows, now_ms));
             meters.shrink_to(2 * meters.len());
         }
@@ -105,11 +105,11 @@ mod tests {
         for number in 0..MAX_METERS + 100 {
             meters.of(owner(&number.to_string()), 0).record(1.0, windows, 0);
         }
-        assert_eq!((meters.own.len(), meters.shared.len()), (MAX_METERS, 1));
+        assert_eq!((meters.dedicated.len(), meters.shared.len()), (MAX_METERS, 1));
         assert_eq!(meters.of(owner("0"), 0).delay_ms(0.0, 1.0, windows, 0), 0);
         assert_eq!(meters.of(owner("new"), 0).delay_ms(0.0, 1.0, windows, 0), 90_000);
         meters.of(owner("1"), 5000).record(1.0, windows, 5000);
         meters.of(owner("new"), 11_000);
-        assert_eq!((meters.own.len(), meters.shared.len()), (2, 0));
+        assert_eq!((meters.dedicated.len(), meters.shared.len()), (2, 0));
     }
 }

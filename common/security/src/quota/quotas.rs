@@ -57,7 +57,7 @@ impl<T: Default + PartialEq> Level<T> {
     }
 
     /// Yields the entries for `name` by precedence, with the name if the entity has this component.
-    fn of<'a>(&self, name: &'a str) -> impl Iterator<Item = (Option<&'a str>, &T)> {
+    fn lookup<'a>(&self, name: &'a str) -> impl Iterator<Item = (Option<&'a str>, &T)> {
         let named = self.named.get(name).map(|value| (Some(name), value));
         named.into_iter().chain([(Some(name), &self.default), (None, &self.absent)])
     }
@@ -69,8 +69,8 @@ impl Quotas {
         let set = |old: &mut Limits| *old = limits;
         match entity.part(EntityType::Ip) {
             Some(address) => self.addresses.change(Some(address), set),
-            None => self.clients.change(entity.part(EntityType::User), |of_user| {
-                of_user.change(entity.part(EntityType::ClientId), set);
+            None => self.clients.change(entity.part(EntityType::User), |by_client_id| {
+                by_client_id.change(entity.part(EntityType::ClientId), set);
             }),
         }
         if limits.is_empty() {
@@ -97,8 +97,8 @@ impl Quotas {
         user: &'a str,
         client_id: &'a str,
     ) -> Option<Quota<'a>> {
-        self.clients.of(user).find_map(|(user, of_user)| {
-            of_user.of(client_id).find_map(|(client_id, limits)| {
+        self.clients.lookup(user).find_map(|(user, by_client_id)| {
+            by_client_id.lookup(client_id).find_map(|(client_id, limits)| {
                 Some(Quota { limit: limits.get(kind)?, owner: Owner { user, client_id, ip: None } })
             })
         })
@@ -109,7 +109,7 @@ impl Quotas {
         let ip = ip.to_canonical();
         let name = ip.to_string();
         let limit =
-            self.addresses.of(&name).find_map(|(_, limits)| limits.get(Kind::Connection))?;
+            self.addresses.lookup(&name).find_map(|(_, limits)| limits.get(Kind::Connection))?;
         Some(Quota { limit, owner: Owner { ip: Some(ip), ..Owner::default() } })
     }
 }

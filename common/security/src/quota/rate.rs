@@ -21,7 +21,7 @@ struct Sample {
 impl Rate {
     /// Records usage.
     pub fn record(&mut self, amount: f64, windows: Windows, now_ms: u64) {
-        self.forget_old(windows, now_ms);
+        self.expire_samples(windows, now_ms);
         match self.samples.back_mut() {
             Some(last) if now_ms.saturating_sub(last.first_ms) < windows.size_ms() => {
                 last.sum += amount;
@@ -31,15 +31,14 @@ impl Rate {
         }
     }
 
-    /// Returns the milliseconds until the rate, including `further`, falls to `limit` per second.
-    pub fn delay_ms(&mut self, further: f64, limit: f64, windows: Windows, now_ms: u64) -> u64 {
-        self.forget_old(windows, now_ms);
-        let sum = further + self.samples.iter().map(|sample| sample.sum).sum::<f64>();
+    /// Returns the milliseconds until the rate, including `additional`, falls to `limit` per second.
+    pub fn delay_ms(&mut self, additional: f64, limit: f64, windows: Windows, now_ms: u64) -> u64 {
+        self.expire_samples(windows, now_ms);
+        let sum = additional + self.samples.iter().map(|sample| sample.sum).sum::<f64>();
         let measured =
             self.samples.front().map_or(0, |first| now_ms.saturating_sub(first.first_ms));
-        let least = windows.burst_ms();
-        let span_ms =
-            if measured < least { least + measured % windows.size_ms() } else { measured };
+        let min = windows.burst_ms();
+        let span_ms = if measured < min { min + measured % windows.size_ms() } else { measured };
         ((sum / limit * 1000.0).round() as u64).saturating_sub(span_ms.max(1))
     }
 
@@ -62,7 +61,7 @@ impl Rate {
         Ok(())
     }
 
-    fn forget_old(&mut self, windows: Windows, now_ms: u64) {
+    fn expire_samples(&mut self, windows: Windows, now_ms: u64) {
         while self.samples.front().is_some_and(|first| first.is_old(windows, now_ms)) {
             self.samples.pop_front();
         }

@@ -57,7 +57,7 @@ impl ClientExchange {
         let (next, message) = match std::mem::replace(&mut self.0, State::Ended) {
             State::Single(message) => (State::SingleSent, message),
             State::SingleSent if from_server.is_empty() => return Ok(None),
-            State::SingleSent => return Err(refusal(from_server)),
+            State::SingleSent => return Err(server_error(from_server)),
             State::ScramNew(login) => {
                 let message = login.first_message();
                 (State::ScramFirstSent(login), message)
@@ -75,7 +75,7 @@ impl ClientExchange {
 }
 
 /// Converts the start of a server's error text to an error.
-pub(super) fn refusal(text: &[u8]) -> SaslError {
+pub(super) fn server_error(text: &[u8]) -> SaslError {
     SaslError::Refused(String::from_utf8_lossy(text).chars().take(256).collect())
 }
 

@@ -25,8 +25,8 @@ impl Users {
     /// Checks a user's password without leaking it through timing.
     pub fn has_password(&self, user: &str, password: &str) -> bool {
         let given = digest(&SHA256, password.as_bytes());
-        let is_right = |known: &Digest| known.as_ref().ct_eq(given.as_ref()).into();
-        !password.is_empty() && self.0.get(user).is_some_and(is_right)
+        let matches = |known: &Digest| known.as_ref().ct_eq(given.as_ref()).into();
+        !password.is_empty() && self.0.get(user).is_some_and(matches)
     }
 }
 
@@ -42,22 +42,22 @@ pub(super) fn verify(message: &[u8], accounts: &impl Accounts) -> Result<Proved,
     let parts: Vec<&str> = message.splitn(4, '\0').collect();
     let [authorization_id, user, password] = parts[..] else {
         let count = parts.len();
-        let refusal = Refusal::new("", SaslError::Malformed("it does not have three parts"));
+        let failure = Refusal::new("", SaslError::Malformed("it does not have three parts"));
         let message = format!("Invalid SASL/PLAIN response: expected 3 tokens, got {count}");
-        return Err(refusal.saying(message));
+        return Err(failure.saying(message));
     };
-    let refused = |why: &str| {
-        let refusal = Refusal::new(user, SaslError::WrongPassword);
-        Err(refusal.saying(format!("Authentication failed: {why}")))
+    let reject = |reason: &str| {
+        let failure = Refusal::new(user, SaslError::WrongPassword);
+        Err(failure.saying(format!("Authentication failed: {reason}")))
     };
     if user.is_empty() {
-        refused("username not specified")
+        reject("username not specified")
     } else if password.is_empty() {
-        refused("password not specified")
+        reject("password not specified")
     } else if !accounts.has_password(user, password) {
-        refused("Invalid username or password")
+        reject("Invalid username or password")
     } else if !authorization_id.is_empty() && authorization_id != user {
-        Err(Refusal::of(user, SaslError::OtherAuthorizationId))
+        Err(Refusal::from_error(user, SaslError::OtherAuthorizationId))
     } else {
         Ok(Proved::user(user))
     }

@@ -81,7 +81,7 @@ impl Refusal {
         Self { message: Some(message), ..self }
     }
 
-    pub(super) fn of(user: &str, error: SaslError) -> Self {
+    pub(super) fn from_error(user: &str, error: SaslError) -> Self {
         let message = (error == SaslError::OtherAuthorizationId).then(|| {
             "Authentication failed: Client requested an authorization id that is different from username".to_owned()
         });
@@ -114,7 +114,7 @@ enum State {
         proved: Proved,
     },
     /// RFC 7628: the client acknowledges the error before the login fails.
-    TokenRefused(Refusal),
+    TokenRejected(Refusal),
     Continued(Box<dyn Continuation>),
 }
 
@@ -136,7 +136,7 @@ impl ServerExchange {
 
     /// Returns the pending failure, if any. Many clients disconnect without acknowledging it.
     pub fn refusal(&self) -> Option<&Refusal> {
-        if let State::TokenRefused(refusal) = &self.0 { Some(refusal) } else { None }
+        if let State::TokenRejected(failure) = &self.0 { Some(failure) } else { None }
     }
 
     /// Handles the client's next message.
@@ -150,9 +150,9 @@ impl ServerExchange {
             },
             State::Challenged { challenge, user, proved } => match challenge.verify(message) {
                 Ok(signature) => Ok(Step::Complete(proved, signature)),
-                Err(error) => Err(Refusal::of(&user, error)),
+                Err(error) => Err(Refusal::from_error(&user, error)),
             },
-            State::TokenRefused(refusal) => Err(refusal),
+            State::TokenRejected(failure) => Err(failure),
             State::Continued(rest) => rest.step(message),
         }
     }
@@ -164,7 +164,7 @@ fn challenge(
     message: &[u8],
     accounts: &impl Accounts,
 ) -> Result<Step, Refusal> {
-    let first = ClientFirst::parse(message).map_err(|error| Refusal::of("", error))?;
+    let first = ClientFirst::parse(message).map_err(|error| Refusal::from_error("", error))?;
     let user = first.user().to_owned();
     let ScramAccount { credential, others, proved } = accounts.scram(hash, &user, first.is_token());
     let challenge = Box::new(first.challenge(hash, credential, others, nonce));
@@ -173,16 +173,16 @@ fn challenge(
 }
 
 fn bearer(message: &[u8], accounts: &impl Accounts) -> Result<Step, Refusal> {
-    let bearer = Bearer::parse(message).map_err(|error| Refusal::of("", error))?;
+    let bearer = Bearer::parse(message).map_err(|error| Refusal::from_error("", error))?;
     match accounts.bearer(bearer.token) {
         Ok(proved) if bearer.authorization_id.is_some_and(|id| id != proved.principal.name()) => {
-            Err(Refusal::of(proved.principal.name(), SaslError::OtherAuthorizationId))
+            Err(Refusal::from_error(proved.principal.name(), SaslError::OtherAuthorizationId))
         }
         Ok(proved) => Ok(Step::Complete(proved, Vec::new())),
         Err(error) => {
             let status = format!(r#"{{"status":"{}"}}"#, error.status());
-            let refusal = Refusal::new("", error).saying(status.clone());
-            Ok(Step::Continue(ServerExchange(State::TokenRefused(refusal)), status.into_bytes()))
+            let failure = Refusal::new("", error).saying(status.clone());
+            Ok(Step::Continue(ServerExchange(State::TokenRejected(failure)), status.into_bytes()))
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Random mutations of valid input, which reach deeper into a parser than random bytes.
 
 /// Significant bytes: separators, quotes, lengths, DER tags and a UTF-8 lead byte.
-const SIGNS: &[u8] = b"\0\x01\n ,;=:.\"'\\/$*-{}[]()09e\x0c\x14\x1e\x30\x7f\x80\x84\xc5\xff";
+const SYMBOLS: &[u8] = b"\0\x01\n ,;=:.\"'\\/$*-{}[]()09e\x0c\x14\x1e\x30\x7f\x80\x84\xc5\xff";
 
 /// Returns `copies` deterministic mutations of `whole`.
 pub(crate) fn damaged(whole: &[u8], copies: usize) -> impl Iterator<Item = Vec<u8>> {
@@ -18,7 +18,7 @@ pub(crate) fn damaged(whole: &[u8], copies: usize) -> impl Iterator<Item = Vec<u
 fn damage(bytes: &mut Vec<u8>, random: &mut fastrand::Rng) {
     let at = random.usize(..=bytes.len());
     let end = (at + random.usize(1..20)).min(bytes.len());
-    let sign = if random.bool() { SIGNS[random.usize(..SIGNS.len())] } else { random.u8(..) };
+    let sign = if random.bool() { SYMBOLS[random.usize(..SYMBOLS.len())] } else { random.u8(..) };
     let (range, new) = match random.u8(..10) {
         0 => (at..bytes.len(), Vec::new()),
         1 => (at..end, Vec::new()),

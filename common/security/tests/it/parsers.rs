@@ -73,8 +73,8 @@ pub(crate) fn client_messages(data: &[u8]) -> bool {
 pub(crate) fn broker_messages(data: &[u8]) -> bool {
     let mut exchange = ClientExchange::scram(Hash::Sha256, "ann", "pw", false, "abc");
     assert!(exchange.step(b"").is_ok());
-    let answers = lines(data).map_while(|message| exchange.step(message).ok());
-    answers.inspect(|answer| assert!(answer.is_some())).count() > 0
+    let responses = lines(data).map_while(|message| exchange.step(message).ok());
+    responses.inspect(|response| assert!(response.is_some())).count() > 0
 }
 
 /// Builds a token from a header line and a claims line, and parses it.

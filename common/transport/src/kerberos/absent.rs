@@ -34,7 +34,7 @@ impl Client {
         Err(SettingsError::new("sasl.mechanism", REASON))
     }
 
-    pub(crate) async fn log_in(
+    pub(crate) async fn login(
         &self,
         _: &mut impl LoginChannel,
         _: &str,

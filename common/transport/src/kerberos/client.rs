@@ -17,7 +17,7 @@ use crate::{ConnectError, LoginChannel, Properties, SettingsError};
 const SERVICE: &str = "sasl.kerberos.service.name";
 /// Backoff in microseconds after a rejected key, because KDCs lock out principals that fail
 /// repeatedly.
-const REFUSAL_KEPT: i64 = 30_000_000;
+const REJECTION_BACKOFF: i64 = 30_000_000;
 
 pub(crate) struct Client {
     files: Files,
@@ -30,7 +30,7 @@ pub(crate) struct Client {
 struct Kdcs {
     addresses: Vec<String>,
     /// The last rejection and the end of its backoff.
-    refusal: Option<(KerberosError, i64)>,
+    rejection: Option<(KerberosError, i64)>,
 }
 
 impl Client {
@@ -46,7 +46,7 @@ impl Client {
             }
             (one, other) => one.or(other).ok_or("GSSAPI needs it; most clusters use kafka"),
         };
-        let service = service.map_err(|why| SettingsError::new(SERVICE, why))?.to_owned();
+        let service = service.map_err(|reason| SettingsError::new(SERVICE, reason))?.to_owned();
         let realm = files.keytab.get().name().realm.clone();
         let addresses = files.conf.kdcs(&realm);
         if addresses.is_empty() {
@@ -54,12 +54,12 @@ impl Client {
                 format!("it names no kdc of the realm {realm}, and DNS lookup is not supported");
             return Err(SettingsError::new("krb5.conf", reason));
         }
-        let kdcs = Kdcs { addresses, refusal: None }.into();
+        let kdcs = Kdcs { addresses, rejection: None }.into();
         Ok(Self { files, service, kdcs, tickets: Tickets::new().into() })
     }
 
     /// Authenticates to the broker at `host` and returns the session lifetime.
-    pub(crate) async fn log_in(
+    pub(crate) async fn login(
         &self,
         channel: &mut impl LoginChannel,
         host: &str,
@@ -86,7 +86,7 @@ impl Client {
         }
         match (self.fetch(&mut kdcs, host).await, old) {
             (Ok(ticket), _) => {
-                self.tickets.lock().keep(host, ticket.clone(), ticket.ends, now());
+                self.tickets.lock().insert(host, ticket.clone(), ticket.ends, now());
                 Ok(ticket)
             }
             (Err(error), Some(old)) => {
@@ -101,18 +101,18 @@ impl Client {
         let keytab = self.files.keytab.get();
         let components = vec![self.service.clone(), host.to_ascii_lowercase()];
         let service = Name { components, realm: keytab.name().realm.clone() };
-        let what = format!("{} cannot get a ticket for {service}", keytab.name());
-        let failed = |error| failure(&what, &error);
-        if let Some((error, _)) = kdcs.refusal.clone().filter(|(_, until)| now() < *until) {
+        let description = format!("{} cannot get a ticket for {service}", keytab.name());
+        let failed = |error| failure(&description, &error);
+        if let Some((error, _)) = kdcs.rejection.clone().filter(|(_, until)| now() < *until) {
             return Err(failed(error));
         }
         let request = KdcRequest::first(&keytab, now()).map_err(failed)?;
-        let first = request.ticket(&kdc::ask(&mut kdcs.addresses, request.bytes()).await?);
-        let refusal = first.as_ref().err().filter(|error| !error.is_temporary());
-        kdcs.refusal = refusal.map(|error| (error.clone(), now() + REFUSAL_KEPT));
-        let first = first.map_err(failed)?;
-        let request = KdcRequest::for_service(&first, service, now()).map_err(failed)?;
-        request.ticket(&kdc::ask(&mut kdcs.addresses, request.bytes()).await?).map_err(failed)
+        let tgt = request.ticket(&kdc::send(&mut kdcs.addresses, request.bytes()).await?);
+        let rejection = tgt.as_ref().err().filter(|error| !error.is_temporary());
+        kdcs.rejection = rejection.map(|error| (error.clone(), now() + REJECTION_BACKOFF));
+        let tgt = tgt.map_err(failed)?;
+        let request = KdcRequest::for_service(&tgt, service, now()).map_err(failed)?;
+        request.ticket(&kdc::send(&mut kdcs.addresses, request.bytes()).await?).map_err(failed)
     }
 }
 
@@ -128,8 +128,8 @@ async fn exchange(
     Ok(authenticate(channel, choice).await?.1)
 }
 
-fn failure(what: &str, error: &KerberosError) -> ConnectError {
-    let message = format!("{what}: {error}");
+fn failure(description: &str, error: &KerberosError) -> ConnectError {
+    let message = format!("{description}: {error}");
     if error.is_temporary() {
         return ConnectError::Io(io::Error::other(message));
     }

@@ -39,17 +39,20 @@ impl Files {
             ["file:", "FILE:"].iter().find_map(|kind| path.strip_prefix(kind)).unwrap_or(path);
         let source = [(KEYTAB, path.to_owned()), (PRINCIPAL, name.to_string())];
         let source = source.map(|(key, value)| (key.to_owned(), value)).into();
-        Ok(Self { conf, keytab: Reloading::of("Kerberos keys", &[KEYTAB], &source, keytab)? })
+        Ok(Self {
+            conf,
+            keytab: Reloading::with_keys("Kerberos keys", &[KEYTAB], &source, keytab)?,
+        })
     }
 }
 
 fn keytab(source: &Properties) -> Result<Keytab, SettingsError> {
     let path = value(source, KEYTAB).unwrap_or_default();
-    let wrong = |why: String| SettingsError::new(JAAS, format!("the keytab {path}: {why}"));
+    let invalid = |reason: String| SettingsError::new(JAAS, format!("the keytab {path}: {reason}"));
     let name = value(source, PRINCIPAL).and_then(|name| Name::parse(name, None));
-    let name = name.ok_or_else(|| wrong("no principal is named".to_owned()))?;
-    let bytes = read_limited(path).map_err(|error| wrong(error.to_string()))?;
-    Keytab::parse(&bytes, name).map_err(|error| wrong(error.to_string()))
+    let name = name.ok_or_else(|| invalid("no principal is named".to_owned()))?;
+    let bytes = read_limited(path).map_err(|error| invalid(error.to_string()))?;
+    Keytab::parse(&bytes, name).map_err(|error| invalid(error.to_string()))
 }
 
 /// Loads the config file given as for Kafka's start script, falling back to MIT's environment
@@ -60,42 +63,43 @@ fn conf() -> io::Result<Conf> {
     let named = java.map(str::to_owned).or_else(|| std::env::var("KRB5_CONFIG").ok());
     let paths =
         named.or_else(|| std::fs::exists(SYSTEM_CONF).ok()?.then(|| SYSTEM_CONF.to_owned()));
-    let (mut text, mut left) = (String::new(), MAX_CONF_FILES);
+    let (mut text, mut remaining) = (String::new(), MAX_CONF_FILES);
     for path in paths.iter().flat_map(|paths| paths.split(':')).filter(|path| !path.is_empty()) {
-        append(path, &mut text, &mut left)?;
+        append(path, &mut text, &mut remaining)?;
     }
     Ok(Conf::parse(&text))
 }
 
 /// Appends a file, expanding its includes in place.
-fn append(path: &str, text: &mut String, left: &mut usize) -> io::Result<()> {
+fn append(path: &str, text: &mut String, remaining: &mut usize) -> io::Result<()> {
     let named = |error: io::Error| io::Error::other(format!("{path}: {error}"));
-    *left = left.checked_sub(1).ok_or_else(|| named(io::Error::other("too many includes")))?;
+    *remaining =
+        remaining.checked_sub(1).ok_or_else(|| named(io::Error::other("too many includes")))?;
     let mut section = "";
     for line in String::from_utf8_lossy(&read_limited(path).map_err(named)?).lines() {
         let included = match line.trim().split_once(char::is_whitespace) {
             Some(("include", file)) => vec![file.trim().to_owned()],
-            Some(("includedir", folder)) => files_of(folder.trim()).map_err(named)?,
+            Some(("includedir", dir)) => list_includes(dir.trim()).map_err(named)?,
             _ => {
                 section = if line.trim_start().starts_with('[') { line } else { section };
                 text.extend([line, "\n"]);
                 continue;
             }
         };
-        included.iter().try_for_each(|file| append(file, text, left))?;
+        included.iter().try_for_each(|file| append(file, text, remaining))?;
         text.extend([section, "\n"]);
     }
     Ok(())
 }
 
 /// Lists the files that MIT's library would read, skipping hidden files and editor backups.
-fn files_of(folder: &str) -> io::Result<Vec<String>> {
+fn list_includes(dir: &str) -> io::Result<Vec<String>> {
     let mut files = Vec::new();
-    for entry in std::fs::read_dir(folder)? {
+    for entry in std::fs::read_dir(dir)? {
         let name = entry?.file_name().to_string_lossy().into_owned();
         let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
         if is_plain || (name.ends_with(".conf") && !name.starts_with('.')) {
-            files.push(format!("{folder}/{name}"));
+            files.push(format!("{dir}/{name}"));
         }
     }
     files.sort();

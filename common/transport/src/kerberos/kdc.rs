@@ -11,7 +11,7 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 const MAX_REPLY_BYTES: u32 = 128 * 1024;
 
 /// Returns the reply of the first KDC that responds, and moves that KDC to the front.
-pub(super) async fn ask(kdcs: &mut [String], request: &[u8]) -> io::Result<Vec<u8>> {
+pub(super) async fn send(kdcs: &mut [String], request: &[u8]) -> io::Result<Vec<u8>> {
     let mut failures = Vec::new();
     for _ in 0..kdcs.len() {
         let reply = tokio::time::timeout(TIMEOUT, round_trip(&kdcs[0], request)).await;
@@ -66,7 +66,7 @@ mod tests {
     async fn skips_unavailable_kdc_and_returns_rejection() {
         let mut kdcs = [kdc_that_replies(error(29)).await, kdc_that_replies(error(6)).await];
         let second = kdcs[1].clone();
-        assert_eq!(ask(&mut kdcs, b"").await.unwrap(), error(6));
+        assert_eq!(send(&mut kdcs, b"").await.unwrap(), error(6));
         assert_eq!(kdcs[0], second);
     }
 }

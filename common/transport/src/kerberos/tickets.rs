@@ -6,9 +6,9 @@ const MAX_TICKETS: usize = 1024;
 /// Interval between renewal attempts, in microseconds.
 const RENEWAL_RETRY: i64 = 60_000_000;
 
-pub(super) struct Tickets<T>(BTreeMap<String, Kept<T>>);
+pub(super) struct Tickets<T>(BTreeMap<String, Cached<T>>);
 
-struct Kept<T> {
+struct Cached<T> {
     ticket: T,
     renewal: i64,
     ends: i64,
@@ -20,23 +20,24 @@ impl<T: Clone> Tickets<T> {
     }
 
     /// Caches a ticket, to be renewed after 80% of its lifetime.
-    pub(super) fn keep(&mut self, host: &str, ticket: T, ends: i64, now: i64) {
+    pub(super) fn insert(&mut self, host: &str, ticket: T, ends: i64, now: i64) {
         if self.0.len() >= MAX_TICKETS {
             self.0.pop_first();
         }
-        self.0.insert(host.to_owned(), Kept { ticket, renewal: now + (ends - now) / 5 * 4, ends });
+        self.0
+            .insert(host.to_owned(), Cached { ticket, renewal: now + (ends - now) / 5 * 4, ends });
     }
 
     /// Returns the host's ticket unless renewal is due.
     pub(super) fn fresh(&self, host: &str, now: i64) -> Option<T> {
-        self.0.get(host).filter(|kept| now < kept.renewal).map(|kept| kept.ticket.clone())
+        self.0.get(host).filter(|cached| now < cached.renewal).map(|cached| cached.ticket.clone())
     }
 
     /// Returns the host's unexpired ticket and treats it as fresh until the next renewal attempt.
     pub(super) fn postpone_renewal(&mut self, host: &str, now: i64) -> Option<T> {
-        let kept = self.0.get_mut(host).filter(|kept| now < kept.ends)?;
-        kept.renewal = kept.ends.min(now + RENEWAL_RETRY);
-        Some(kept.ticket.clone())
+        let cached = self.0.get_mut(host).filter(|cached| now < cached.ends)?;
+        cached.renewal = cached.ends.min(now + RENEWAL_RETRY);
+        Some(cached.ticket.clone())
     }
 
     pub(super) fn remove(&mut self, host: &str) {
@@ -51,7 +52,7 @@ mod tests {
     #[test]
     fn uses_ticket_until_expiry_while_renewal_hangs() {
         let (mut tickets, minutes) = (Tickets::new(), |count: i64| count * RENEWAL_RETRY);
-        tickets.keep("host", (), minutes(10), 0);
+        tickets.insert("host", (), minutes(10), 0);
         assert_eq!(tickets.fresh("host", minutes(7)), Some(()));
         for now in [minutes(8), minutes(9)] {
             assert_eq!(tickets.fresh("host", now), None);

@@ -14,7 +14,7 @@ use crate::{ConnectError, Properties, SettingsError, http};
 
 /// Shorter than the client's connect timeout, so that the real cause is reported.
 const TIMEOUT: Duration = Duration::from_secs(8);
-const MAX_ANSWER_BYTES: usize = 256 * 1024;
+const MAX_RESPONSE_BYTES: usize = 256 * 1024;
 
 pub(super) struct Endpoint {
     http: reqwest::Client,
@@ -31,16 +31,16 @@ impl Endpoint {
         properties: &Properties,
         options: &Properties,
     ) -> Result<Self, SettingsError> {
-        let given = |key: &str, option: &str| value(properties, key).or(value(options, option));
+        let setting = |key: &str, option: &str| value(properties, key).or(value(options, option));
         let encodes = flag(properties, "sasl.oauthbearer.header.urlencode")?;
-        let required = |key: &str, option: &str| match given(key, option) {
+        let required = |key: &str, option: &str| match setting(key, option) {
             Some(text) if encodes => Ok(form_urlencoded::byte_serialize(text.as_bytes()).collect()),
             Some(text) => Ok(text.to_owned()),
             None => Err(SettingsError::new(key, format!("give it, or {option} in {JAAS}"))),
         };
         let mut form = form_urlencoded::Serializer::new(String::new());
         form.append_pair("grant_type", "client_credentials");
-        form.extend_pairs(given("sasl.oauthbearer.scope", "scope").map(|scope| ("scope", scope)));
+        form.extend_pairs(setting("sasl.oauthbearer.scope", "scope").map(|scope| ("scope", scope)));
         let http = http::client(options).map_err(|error| SettingsError::new(JAAS, error))?;
         let http =
             http.timeout(TIMEOUT).redirect(redirect::Policy::none()).pool_max_idle_per_host(0);
@@ -55,42 +55,46 @@ impl Endpoint {
 
     /// Fetches a token and its reported lifetime.
     pub(super) async fn fetch(&self) -> Result<(String, Option<Duration>), ConnectError> {
-        let failed = |why: String, refused| {
+        let failed = |reason: String, refused| {
             let origin = self.url.origin().ascii_serialization();
-            ConnectError::Token { reason: format!("{origin}{}: {why}", self.url.path()), refused }
+            ConnectError::Token {
+                reason: format!("{origin}{}: {reason}", self.url.path()),
+                refused,
+            }
         };
-        let (status, body) = self.post().await.map_err(|error| failed(causes(error), false))?;
-        let answer: Value = serde_json::from_slice(&body).unwrap_or_default();
+        let (status, body) =
+            self.post().await.map_err(|error| failed(error_chain(error), false))?;
+        let response: Value = serde_json::from_slice(&body).unwrap_or_default();
         if !status.is_success() {
-            let passes =
+            let is_retriable =
                 [StatusCode::REQUEST_TIMEOUT, StatusCode::TOO_MANY_REQUESTS].contains(&status);
-            let code = answer["error"].as_str().unwrap_or_default();
-            let why = format!("{status} {code:.64}").trim_end().to_owned();
-            return Err(failed(why, !passes && !status.is_server_error()));
+            let code = response["error"].as_str().unwrap_or_default();
+            let reason = format!("{status} {code:.64}").trim_end().to_owned();
+            return Err(failed(reason, !is_retriable && !status.is_server_error()));
         }
-        let token = answer["access_token"].as_str().or(answer["id_token"].as_str());
+        let token = response["access_token"].as_str().or(response["id_token"].as_str());
         let token =
             token.ok_or_else(|| failed("the response has no access_token".to_owned(), true))?;
-        Ok((token.to_owned(), answer["expires_in"].as_u64().map(Duration::from_secs)))
+        Ok((token.to_owned(), response["expires_in"].as_u64().map(Duration::from_secs)))
     }
 
     async fn post(&self) -> reqwest::Result<(StatusCode, Vec<u8>)> {
         let request = self.http.post(self.url.clone()).basic_auth(&self.id, Some(&self.secret));
         let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
-        let mut answer =
+        let mut response =
             request.header(ACCEPT, "application/json").body(self.form.clone()).send().await?;
         let mut body = Vec::new();
-        while body.len() < MAX_ANSWER_BYTES
-            && let Some(chunk) = answer.chunk().await?
+        while body.len() < MAX_RESPONSE_BYTES
+            && let Some(chunk) = response.chunk().await?
         {
             body.extend_from_slice(&chunk);
         }
-        Ok((answer.status(), body))
+        Ok((response.status(), body))
     }
 }
 
-fn causes(error: reqwest::Error) -> String {
+fn error_chain(error: reqwest::Error) -> String {
     let error = error.without_url();
-    let causes = std::iter::successors(Some(&error as &dyn Error), |error| (*error).source());
-    causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
+    let error_chain = std::iter::successors(Some(&error as &dyn Error), |error| (*error).source());
+    error_chain.map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }

@@ -33,7 +33,7 @@ pub(crate) struct Login {
 enum Credentials {
     Password { user: String, password: String, is_token: bool },
     Bearer { tokens: Box<Tokens>, extensions: Properties },
-    GivenToken(String),
+    StaticToken(String),
     Keytab(Box<kerberos::Client>),
 }
 
@@ -67,14 +67,14 @@ impl Login {
         Ok(Self { mechanism, credentials, salted: Arc::default() })
     }
 
-    pub(crate) fn by_password(mechanism: Mechanism, user: &str, password: &str) -> Self {
+    pub(crate) fn with_password(mechanism: Mechanism, user: &str, password: &str) -> Self {
         let (user, password) = (user.to_owned(), password.to_owned());
         let credentials = Credentials::Password { user, password, is_token: false };
         Self { mechanism, credentials, salted: Arc::default() }
     }
 
-    pub(crate) fn by_token(token: &str) -> Self {
-        let credentials = Credentials::GivenToken(token.to_owned());
+    pub(crate) fn with_token(token: &str) -> Self {
+        let credentials = Credentials::StaticToken(token.to_owned());
         Self { mechanism: Mechanism::OauthBearer, credentials, salted: Arc::default() }
     }
 
@@ -85,11 +85,11 @@ impl Login {
         host: &str,
     ) -> Result<Option<Duration>, ConnectError> {
         let exchange = match (&self.credentials, self.mechanism.scram_hash()) {
-            (Credentials::Keytab(client), _) => return client.log_in(channel, host).await,
+            (Credentials::Keytab(client), _) => return client.login(channel, host).await,
             (Credentials::Bearer { tokens, extensions }, _) => {
                 ClientExchange::oauth_bearer(&tokens.current().await?, extensions)
             }
-            (Credentials::GivenToken(token), _) => {
+            (Credentials::StaticToken(token), _) => {
                 ClientExchange::oauth_bearer(token, &Properties::new())
             }
             (Credentials::Password { user, password, is_token }, Some(hash)) => {
@@ -103,7 +103,7 @@ impl Login {
         if let (Err(ConnectError::Login { .. }), Credentials::Bearer { tokens, .. }) =
             (&outcome, &self.credentials)
         {
-            tokens.refused().await;
+            tokens.on_rejected().await;
         }
         outcome.map_err(|error| error.during("the SASL login"))
     }
@@ -114,11 +114,11 @@ impl Login {
         channel: &mut impl LoginChannel,
     ) -> Result<Option<Duration>, ConnectError> {
         wire::handshake(channel, self.mechanism).await?;
-        let (mut answer, mut lifetime) = (Bytes::new(), None);
+        let (mut response, mut lifetime) = (Bytes::new(), None);
         loop {
             // A step may hash the password thousands of times.
             let salted = Arc::clone(&self.salted);
-            let step = move || (exchange.step_with(&answer, &salted), exchange);
+            let step = move || (exchange.step_with(&response, &salted), exchange);
             let next;
             (next, exchange) = tokio::task::spawn_blocking(step).await.map_err(io::Error::other)?;
             let next = next.map_err(|error| ConnectError::Login {
@@ -126,7 +126,7 @@ impl Login {
                 message: error.to_string(),
             })?;
             let Some(message) = next else { return Ok(lifetime) };
-            (answer, lifetime) = wire::authenticate(channel, message).await?;
+            (response, lifetime) = wire::authenticate(channel, message).await?;
         }
     }
 }

@@ -14,23 +14,23 @@ use crate::{ConnectError, Properties, SettingsError};
 
 const URL: &str = "sasl.oauthbearer.token.endpoint.url";
 /// Fraction of its lifetime after which a token is refreshed.
-const USED_PART: f64 = 0.8;
+const REFRESH_FRACTION: f64 = 0.8;
 /// Default and maximum token lifetime.
 const LIFETIMES: (Duration, Duration) = (Duration::from_secs(60), Duration::from_hours(24));
 /// Minimum interval between refreshes caused by broker rejections.
-const AFTER_REFUSAL: Duration = Duration::from_secs(1);
+const MIN_REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) enum Tokens {
     /// Read at each login.
     File(String),
     /// Concurrent logins share one request.
-    Provider(Box<Endpoint>, Mutex<Option<Kept>>),
+    Provider(Box<Endpoint>, Mutex<Option<Cached>>),
 }
 
-pub(super) struct Kept {
+pub(super) struct Cached {
     token: String,
-    replace_at: Instant,
-    ends_at: Instant,
+    refresh_at: Instant,
+    expires_at: Instant,
 }
 
 impl Tokens {
@@ -39,37 +39,39 @@ impl Tokens {
         properties: &Properties,
         options: &Properties,
     ) -> Result<Self, SettingsError> {
-        let wrong = || SettingsError::new(URL, "OAUTHBEARER needs an http:, https: or file: URL");
-        let url = value(properties, URL).and_then(|url| Url::parse(url).ok()).ok_or_else(wrong)?;
+        let invalid = || SettingsError::new(URL, "OAUTHBEARER needs an http:, https: or file: URL");
+        let url =
+            value(properties, URL).and_then(|url| Url::parse(url).ok()).ok_or_else(invalid)?;
         match url.scheme() {
             "file" => {
-                Ok(Self::File(url.to_file_path().map_err(|()| wrong())?.display().to_string()))
+                Ok(Self::File(url.to_file_path().map_err(|()| invalid())?.display().to_string()))
             }
             "http" | "https" => Ok(Self::Provider(
                 Box::new(Endpoint::new(url, properties, options)?),
                 Mutex::default(),
             )),
-            _ => Err(wrong()),
+            _ => Err(invalid()),
         }
     }
 
     pub(super) async fn current(&self) -> Result<String, ConnectError> {
-        let (endpoint, mut kept) = match self {
+        let (endpoint, mut cached) = match self {
             Self::File(path) => return from_file(path),
-            Self::Provider(endpoint, kept) => (endpoint, kept.lock().await),
+            Self::Provider(endpoint, cached) => (endpoint, cached.lock().await),
         };
         let now = Instant::now();
-        if let Some(kept) = kept.as_ref().filter(|kept| now < kept.replace_at) {
-            return Ok(kept.token.clone());
+        if let Some(cached) = cached.as_ref().filter(|cached| now < cached.refresh_at) {
+            return Ok(cached.token.clone());
         }
         match endpoint.fetch().await {
-            Ok((token, said)) => {
-                let life = time_left(&token).or(said).unwrap_or(LIFETIMES.0).min(LIFETIMES.1);
-                let (replace_at, ends_at) = (now + life.mul_f64(USED_PART), now + life);
-                Ok(kept.insert(Kept { token, replace_at, ends_at }).token.clone())
+            Ok((token, reported)) => {
+                let life = time_left(&token).or(reported).unwrap_or(LIFETIMES.0).min(LIFETIMES.1);
+                let (refresh_at, expires_at) = (now + life.mul_f64(REFRESH_FRACTION), now + life);
+                Ok(cached.insert(Cached { token, refresh_at, expires_at }).token.clone())
             }
             Err(error) => {
-                let Some(old) = kept.as_ref().filter(|old| Instant::now() < old.ends_at) else {
+                let Some(old) = cached.as_ref().filter(|old| Instant::now() < old.expires_at)
+                else {
                     return Err(error);
                 };
                 tracing::warn!(%error, "using the previous token until it expires");
@@ -79,21 +81,22 @@ impl Tokens {
     }
 
     /// Schedules a refresh after a broker rejects the token.
-    pub(super) async fn refused(&self) {
-        if let Self::Provider(_, kept) = self
-            && let Some(kept) = kept.lock().await.as_mut()
+    pub(super) async fn on_rejected(&self) {
+        if let Self::Provider(_, cached) = self
+            && let Some(cached) = cached.lock().await.as_mut()
         {
-            kept.replace_at = kept.replace_at.min(Instant::now() + AFTER_REFUSAL);
+            cached.refresh_at = cached.refresh_at.min(Instant::now() + MIN_REFRESH_INTERVAL);
         }
     }
 }
 
 fn from_file(path: &str) -> Result<String, ConnectError> {
-    let wrong = |why: &str| ConnectError::Token { reason: format!("{path}: {why}"), refused: true };
-    let bytes = read_limited(path).map_err(|error| wrong(&error.to_string()))?;
+    let invalid =
+        |reason: &str| ConnectError::Token { reason: format!("{path}: {reason}"), refused: true };
+    let bytes = read_limited(path).map_err(|error| invalid(&error.to_string()))?;
     let token = String::from_utf8_lossy(&bytes).trim().to_owned();
     // Never send non-JWT file contents to a broker.
-    claims(&token).map(|_| token).ok_or_else(|| wrong("it holds no JWT"))
+    claims(&token).map(|_| token).ok_or_else(|| invalid("it holds no JWT"))
 }
 
 fn claims(token: &str) -> Option<serde_json::Value> {

@@ -61,7 +61,9 @@ enum StoreError {
 }
 
 /// Loads the local key and certificate chain, if configured.
-pub(crate) fn own_key(properties: &Properties) -> Result<Option<Arc<CertifiedKey>>, SettingsError> {
+pub(crate) fn local_key(
+    properties: &Properties,
+) -> Result<Option<Arc<CertifiedKey>>, SettingsError> {
     let key = Source::one_of(properties, "ssl.keystore.key", &[KEY_STORE, KEY_FILE])?;
     let chain = Source::one_of(properties, CHAIN, &[CHAIN_FILE])?;
     let Some(source) = key else {

@@ -13,7 +13,7 @@ pub(super) const BEGIN: &str = "-----BEGIN ";
 pub(super) fn read(text: &str, passwords: Passwords<'_>) -> Result<Contents, StoreError> {
     let mut contents = Contents::default();
     for (number, block) in text.split(BEGIN).enumerate().skip(1) {
-        let malformed = |what| StoreError::Malformed("PEM", format!("block {number} {what}"));
+        let malformed = |problem| StoreError::Malformed("PEM", format!("block {number} {problem}"));
         let parts = block.split_once("-----END ").and_then(|(block, _)| block.split_once("-----"));
         let (label, body) = parts.ok_or_else(|| malformed("has no END line"))?;
         let der = || {

@@ -22,12 +22,12 @@ pub(super) fn read(bytes: &[u8], passwords: Passwords<'_>) -> Result<Contents, S
     let trusted = certs.iter().filter(is_trusted).map(der).collect();
     let Some(key) = keys.first() else { return Ok(Contents { trusted, ..Contents::default() }) };
     let id = key.local_key_id.as_ref().map(|id| &id.0);
-    let own = certs.iter().find(|bag| bag.local_key_id.as_ref() == id).or(certs.first());
-    let issuer = |of: &&CertificateBag| {
-        let is_root = of.cert.issuer() == of.cert.subject();
-        certs.iter().find(|bag| !is_root && bag.cert.subject() == of.cert.issuer())
+    let leaf = certs.iter().find(|bag| bag.local_key_id.as_ref() == id).or(certs.first());
+    let issuer = |child: &&CertificateBag| {
+        let is_root = child.cert.issuer() == child.cert.subject();
+        certs.iter().find(|bag| !is_root && bag.cert.subject() == child.cert.issuer())
     };
-    let chain = std::iter::successors(own, issuer).take(certs.len()).map(der).collect();
+    let chain = std::iter::successors(leaf, issuer).take(certs.len()).map(der).collect();
     Ok(Contents {
         key: Some(PrivateKeyDer::Pkcs8(key.key.as_der().to_vec().into())),
         chain,

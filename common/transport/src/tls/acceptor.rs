@@ -16,7 +16,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 
 use super::trust::Trust;
-use super::verifier::OfClients;
+use super::verifier::ClientVerifier;
 use super::{ReadAhead, algorithms, subject};
 use crate::reloading::Reloading;
 use crate::settings::{Properties, SettingsError, flag, value};
@@ -105,11 +105,11 @@ impl Acceptor {
             Err((error, _)) => return Err(error.into()),
         };
         let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
-        let principal = certificate.map(|der| self.principal_of(der)).transpose()?;
+        let principal = certificate.map(|der| self.principal_for(der)).transpose()?;
         Ok(Accepted { stream: Stream::encrypted(stream.into()), principal })
     }
 
-    pub(super) fn principal_of(&self, certificate: &[u8]) -> Result<Principal, HandshakeError> {
+    pub(super) fn principal_for(&self, certificate: &[u8]) -> Result<Principal, HandshakeError> {
         let unreadable =
             || HandshakeError::Refused("the client's subject cannot be read".to_owned());
         let subject = subject::distinguished_name(certificate).ok_or_else(unreadable)?;
@@ -129,7 +129,7 @@ async fn linger(mut socket: ReadAhead) {
 
 fn server_config(properties: &Properties) -> Result<ServerConfig, SettingsError> {
     let missing = "a listener with TLS needs a key store, or ssl.keystore.key and its chain";
-    let key = store::own_key(properties)?;
+    let key = store::local_key(properties)?;
     let key = key.ok_or_else(|| SettingsError::new("ssl.keystore.location", missing))?;
     let mut config = algorithms::choose(properties, ServerConfig::builder_with_provider)?
         .with_client_cert_verifier(client_verifier(properties)?)
@@ -142,17 +142,17 @@ fn server_config(properties: &Properties) -> Result<ServerConfig, SettingsError>
 }
 
 fn client_verifier(properties: &Properties) -> Result<Arc<dyn ClientCertVerifier>, SettingsError> {
-    let wrong = |reason: &str| SettingsError::new(CLIENT_AUTH, reason);
+    let invalid = |reason: &str| SettingsError::new(CLIENT_AUTH, reason);
     let required = match &*value(properties, CLIENT_AUTH).unwrap_or("none").to_ascii_lowercase() {
         "none" => return Ok(WebPkiClientVerifier::no_client_auth()),
         "requested" => false,
         "required" => true,
-        _ => return Err(wrong("write required, requested or none")),
+        _ => return Err(invalid("write required, requested or none")),
     };
     let trust = Trust::load(properties)?;
     let (roots, provider) = (Arc::clone(trust.roots()), Arc::new(default_provider()));
-    let by_authority = (!roots.is_empty())
+    let webpki = (!roots.is_empty())
         .then(|| WebPkiClientVerifier::builder_with_provider(roots, provider).build());
-    let by_authority = by_authority.transpose().map_err(|error| wrong(&error.to_string()))?;
-    Ok(Arc::new(OfClients { subjects: trust.subjects(), trust, by_authority, required }))
+    let webpki = webpki.transpose().map_err(|error| invalid(&error.to_string()))?;
+    Ok(Arc::new(ClientVerifier { subjects: trust.subjects(), trust, webpki, required }))
 }

@@ -36,7 +36,10 @@ pub(crate) fn client_config(properties: &Properties) -> Result<ClientConfig, Set
     let mut config = algorithms::choose(properties, ClientConfig::builder_with_provider)?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier))
-        .with_client_cert_resolver(Arc::new(OwnKey(Reloading::new(properties, store::own_key)?)));
+        .with_client_cert_resolver(Arc::new(ClientCertResolver(Reloading::new(
+            properties,
+            store::local_key,
+        )?)));
     // A resumed session would keep the old certificates.
     config.resumption = Resumption::disabled();
     Ok(config)
@@ -58,9 +61,9 @@ pub(crate) async fn connect(
 }
 
 #[derive(Debug)]
-struct OwnKey(Reloading<Option<Arc<CertifiedKey>>>);
+struct ClientCertResolver(Reloading<Option<Arc<CertifiedKey>>>);
 
-impl ResolvesClientCert for OwnKey {
+impl ResolvesClientCert for ClientCertResolver {
     fn resolve(&self, _: &[&[u8]], _: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
         Option::clone(&self.0.get())
     }

@@ -93,8 +93,8 @@ fn canonical(name: &X509Name<'_>) -> Option<Vec<Vec<(String, String)>>> {
         let mut attributes = Vec::new();
         for attribute in part.iter() {
             let text = subject::text(attribute.attr_value())?.to_lowercase();
-            let words: Vec<_> = text.split_whitespace().collect();
-            attributes.push((attribute.attr_type().to_id_string(), words.join(" ")));
+            let message: Vec<_> = text.split_whitespace().collect();
+            attributes.push((attribute.attr_type().to_id_string(), message.join(" ")));
         }
         attributes.sort();
         Some(attributes)

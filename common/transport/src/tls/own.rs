@@ -7,9 +7,9 @@ use crate::{Properties, SettingsError, store};
 
 /// Returns the local certificate's principal under the local mapping rules, if one matches.
 pub fn own_principal(properties: &Properties) -> Result<Option<Principal>, SettingsError> {
-    let Some(key) = store::own_key(properties)? else { return Ok(None) };
+    let Some(key) = store::local_key(properties)? else { return Ok(None) };
     let acceptor = Acceptor::new(properties)?;
-    Ok(key.cert.first().and_then(|certificate| acceptor.principal_of(certificate).ok()))
+    Ok(key.cert.first().and_then(|certificate| acceptor.principal_for(certificate).ok()))
 }
 
 /// Returns whether a trust store is configured in place of the system CAs.

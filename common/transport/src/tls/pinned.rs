@@ -40,7 +40,7 @@ impl ServerCertVerifier for PinnedVerifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         let verified = self.inner.verify_server_cert(certificate, chain, host, ocsp, now)?;
-        match self.acceptor.principal_of(certificate) {
+        match self.acceptor.principal_for(certificate) {
             Ok(principal) if self.principals.contains(&principal) => Ok(verified),
             Ok(principal) => Err(Error::General(format!("{principal} is not a trusted peer"))),
             Err(error) => Err(Error::General(error.to_string())),

@@ -8,7 +8,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 
 /// Bytes that one system call may read.
-const AHEAD_BYTES: usize = 128 * 1024;
+const READ_AHEAD_BYTES: usize = 128 * 1024;
 
 /// A socket with adaptive read-ahead. It holds no buffer while idle.
 #[derive(Debug)]
@@ -16,14 +16,14 @@ pub(crate) struct ReadAhead {
     socket: TcpStream,
     buffer: Vec<u8>,
     /// Bytes of the buffer already consumed.
-    taken: usize,
+    consumed: usize,
     /// Whether the last read filled its buffer.
     more_expected: bool,
 }
 
 impl ReadAhead {
     pub(super) fn new(socket: TcpStream) -> Self {
-        Self { socket, buffer: Vec::new(), taken: 0, more_expected: false }
+        Self { socket, buffer: Vec::new(), consumed: 0, more_expected: false }
     }
 
     pub(crate) fn socket(&self) -> &TcpStream {
@@ -44,16 +44,16 @@ impl AsyncRead for ReadAhead {
                 this.more_expected = out.remaining() == 0;
                 return Poll::Ready(Ok(()));
             }
-            let mut buffer = Vec::with_capacity(AHEAD_BYTES);
+            let mut buffer = Vec::with_capacity(READ_AHEAD_BYTES);
             let read = ready!(pin!(this.socket.read_buf(&mut buffer)).poll(cx))?;
-            (this.buffer, this.more_expected) = (buffer, read >= AHEAD_BYTES);
+            (this.buffer, this.more_expected) = (buffer, read >= READ_AHEAD_BYTES);
         }
-        let left = &this.buffer[this.taken..];
-        let length = left.len().min(out.remaining());
-        out.put_slice(&left[..length]);
-        this.taken += length;
-        if this.taken == this.buffer.len() {
-            (this.buffer, this.taken) = (Vec::new(), 0);
+        let remaining = &this.buffer[this.consumed..];
+        let length = remaining.len().min(out.remaining());
+        out.put_slice(&remaining[..length]);
+        this.consumed += length;
+        if this.consumed == this.buffer.len() {
+            (this.buffer, this.consumed) = (Vec::new(), 0);
         }
         Poll::Ready(Ok(()))
     }

@@ -44,7 +44,7 @@ pub(super) fn fallback_host(certificate: &X509Certificate<'_>) -> Option<String>
 }
 
 /// Returns whether an alternative name or the [`fallback_host`] matches `host`.
-pub(super) fn names_host(certificate: &X509Certificate<'_>, host: &ServerName<'_>) -> bool {
+pub(super) fn matches_host(certificate: &X509Certificate<'_>, host: &ServerName<'_>) -> bool {
     let Ok(alternatives) = certificate.subject_alternative_name() else { return false };
     let fallback = fallback_host(certificate);
     let fallback = fallback.as_deref().map(GeneralName::DNSName);

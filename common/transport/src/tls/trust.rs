@@ -74,16 +74,16 @@ impl Trust {
     }
 
     /// Accepts an unexpired certificate that is itself in the trust store, as Java does, that
-    /// `webpki` accepts, or that has a valid [`chain`] to the trust store.
+    /// `verify_with_webpki` accepts, or that has a valid [`chain`] to the trust store.
     pub(super) fn verify(
         &self,
         certificate: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
         role: Role,
         now: UnixTime,
-        webpki: impl FnOnce() -> Result<(), Error>,
+        verify_with_webpki: impl FnOnce() -> Result<(), Error>,
     ) -> Result<(), Error> {
-        let Err(error) = webpki() else { return Ok(()) };
+        let Err(error) = verify_with_webpki() else { return Ok(()) };
         let peer = parse(certificate)?;
         chain::check_validity(&peer, now)?;
         if self.contains(certificate)

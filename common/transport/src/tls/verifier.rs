@@ -112,7 +112,7 @@ impl ServerCertVerifier for ServerVerifier {
         };
         if self.checks_host
             && !(trust.is_configured()
-                && subject::names_host(&signature::parse(certificate)?, host)
+                && subject::matches_host(&signature::parse(certificate)?, host)
                 && is_permitted())
         {
             verify_server_name(&parsed.map_err(|_| CertificateError::NotValidForName)?, host)?;
@@ -125,15 +125,15 @@ impl ServerCertVerifier for ServerVerifier {
 
 /// Verifier of client certificates.
 #[derive(Debug)]
-pub(super) struct OfClients {
+pub(super) struct ClientVerifier {
     pub(super) trust: Trust,
     pub(super) subjects: Vec<DistinguishedName>,
     /// `None` when the trust store holds no authority.
-    pub(super) by_authority: Option<Arc<dyn ClientCertVerifier>>,
+    pub(super) webpki: Option<Arc<dyn ClientCertVerifier>>,
     pub(super) required: bool,
 }
 
-impl ClientCertVerifier for OfClients {
+impl ClientCertVerifier for ClientVerifier {
     fn client_auth_mandatory(&self) -> bool {
         self.required
     }
@@ -149,8 +149,8 @@ impl ClientCertVerifier for OfClients {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         self.trust.verify(certificate, chain, Role::Client, now, || {
-            let by_authority = self.by_authority.as_ref().ok_or(CertificateError::UnknownIssuer)?;
-            by_authority.verify_client_cert(certificate, chain, now).map(drop)
+            let webpki = self.webpki.as_ref().ok_or(CertificateError::UnknownIssuer)?;
+            webpki.verify_client_cert(certificate, chain, now).map(drop)
         })?;
         Ok(ClientCertVerified::assertion())
     }

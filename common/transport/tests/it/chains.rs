@@ -8,7 +8,7 @@ use rcgen::{
 };
 
 use crate::certificates::Certified;
-use crate::pair::{meet, mutual, ssl};
+use crate::pair::{handshake, mutual, ssl};
 
 const ROOT: usize = 0;
 const MIDDLE: usize = 1;
@@ -45,7 +45,7 @@ fn issue_chain(params: &[CertificateParams; 3]) -> Certified {
 }
 
 async fn connects(peer: &Certified) -> bool {
-    meet(&ssl(peer.inline()), &mutual(peer.inline())).await.is_ok()
+    handshake(&ssl(peer.inline()), &mutual(peer.inline())).await.is_ok()
 }
 
 fn critical(params: &mut CertificateParams, id: u64, der: &[u8]) {

@@ -7,7 +7,7 @@ use transport::ClientSecurity;
 
 use crate::certificates::with;
 use crate::damage::damaged;
-use crate::pair::{meet, mutual};
+use crate::pair::{handshake, mutual};
 use crate::parsers::{self, VERSION_ONE};
 
 fn version_one() -> CertificateDer<'static> {
@@ -56,7 +56,7 @@ async fn corrupt_v1_certificate_cannot_change_principal() {
         let more = [("security.protocol", "SSL"), ("ssl.enabled.protocols", version)];
         let keys = with(parsers::showing(&copy), &more);
         let Ok(client) = ClientSecurity::from_properties(&keys) else { continue };
-        match meet(&client, &server).await {
+        match handshake(&client, &server).await {
             Ok(name) => assert_eq!(name, "User:CN=localhost"),
             Err(_) => refused += 1,
         }

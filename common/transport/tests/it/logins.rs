@@ -11,7 +11,7 @@ use protocol::{ApiKey, frame};
 use transport::{ClientSecurity, ConnectError, LoginChannel, SettingsError};
 
 use crate::certificates::{properties, with};
-use crate::pair::in_time;
+use crate::pair::with_timeout;
 
 const URL: &str = "sasl.oauthbearer.token.endpoint.url";
 
@@ -26,7 +26,7 @@ struct Accepting(Bytes);
 
 impl LoginChannel for Accepting {
     async fn round_trip(&mut self, request: Bytes) -> io::Result<Bytes> {
-        let answer = match std::mem::replace(&mut self.0, request).is_empty() {
+        let response = match std::mem::replace(&mut self.0, request).is_empty() {
             true => frame::encode_response(
                 ApiKey::SaslHandshake,
                 1,
@@ -40,14 +40,14 @@ impl LoginChannel for Accepting {
                 &SaslAuthenticateResponse::default(),
             ),
         };
-        Ok(frame::join(answer.unwrap()).unwrap().slice(frame::LENGTH_BYTES..))
+        Ok(frame::join(response.unwrap()).unwrap().slice(frame::LENGTH_BYTES..))
     }
 }
 
 /// Returns the text after `Bearer` in the client's message.
 async fn sent(client: &ClientSecurity) -> Result<String, ConnectError> {
     let mut broker = Accepting(Bytes::new());
-    in_time(client.log_in_again(&mut broker, "localhost")).await?;
+    with_timeout(client.log_in_again(&mut broker, "localhost")).await?;
     let request = String::from_utf8_lossy(&broker.0);
     Ok(request.split_once("Bearer ").unwrap().1.replace('\x01', " ").trim().to_owned())
 }
@@ -56,7 +56,7 @@ async fn sent(client: &ClientSecurity) -> Result<String, ConnectError> {
 /// fails.
 async fn provider(seconds: u32) -> String {
     let count = Arc::new(AtomicU32::new(1));
-    let answer = move |headers: HeaderMap, form: String| async move {
+    let response = move |headers: HeaderMap, form: String| async move {
         assert_eq!(form, "grant_type=client_credentials&scope=a+b");
         if headers["authorization"] != "Basic aWQ6czNjcmV0" {
             return (StatusCode::UNAUTHORIZED, r#"{"error":"invalid_client"}"#.to_owned());
@@ -70,7 +70,7 @@ async fn provider(seconds: u32) -> String {
     };
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/token", listener.local_addr().unwrap());
-    let app = axum::Router::new().route("/token", axum::routing::post(answer));
+    let app = axum::Router::new().route("/token", axum::routing::post(response));
     tokio::spawn(axum::serve(listener, app).into_future());
     url
 }
@@ -96,7 +96,7 @@ async fn caches_token_until_near_expiry() {
 }
 
 #[tokio::test]
-async fn a_file_is_read_at_each_login_and_sent_only_if_it_is_a_jwt() {
+async fn rereads_token_file_and_requires_jwt() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let client =
         sasl("OAUTHBEARER", &[(URL, &format!("file://{}", file.path().display()))]).unwrap();

@@ -9,14 +9,14 @@ use transport::{ClientSecurity, ConnectError, Properties};
 
 use crate::certificates::with;
 
-pub(crate) async fn in_time<T>(future: impl Future<Output = T>) -> T {
+pub(crate) async fn with_timeout<T>(future: impl Future<Output = T>) -> T {
     tokio::time::timeout(Duration::from_secs(60), future).await.expect("it ends")
 }
 
 pub(crate) async fn sockets() -> (TcpStream, TcpStream) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let client = in_time(TcpStream::connect(listener.local_addr().unwrap())).await.unwrap();
-    (client, in_time(listener.accept()).await.unwrap().0)
+    let client = with_timeout(TcpStream::connect(listener.local_addr().unwrap())).await.unwrap();
+    (client, with_timeout(listener.accept()).await.unwrap().0)
 }
 
 pub(crate) fn ssl(properties: Properties) -> ClientSecurity {
@@ -28,7 +28,7 @@ pub(crate) fn mutual(properties: Properties) -> Acceptor {
 }
 
 /// Connects and returns the principal that the server saw, or the client's error.
-pub(crate) async fn meet(
+pub(crate) async fn handshake(
     client: &ClientSecurity,
     server: &Acceptor,
 ) -> Result<String, ConnectError> {
@@ -40,7 +40,7 @@ pub(crate) async fn meet(
         accepted.stream.write_all(name.as_bytes()).await?;
         Ok::<_, HandshakeError>(accepted.stream.flush().await?)
     };
-    let ask = async {
+    let connect = async {
         let (mut stream, mut name) =
             (client.secure(near, "localhost").await?.stream, String::new());
         stream.write_u8(0).await?;
@@ -48,14 +48,14 @@ pub(crate) async fn meet(
         stream.read_to_string(&mut name).await?;
         Ok::<_, ConnectError>(name)
     };
-    let (served, asked) = in_time(async { tokio::join!(serve, ask) }).await;
-    assert_eq!(served.is_ok(), asked.is_ok(), "{served:?}, {asked:?}");
-    asked
+    let (served, connected) = with_timeout(async { tokio::join!(serve, connect) }).await;
+    assert_eq!(served.is_ok(), connected.is_ok(), "{served:?}, {connected:?}");
+    connected
 }
 
 /// Returns the client's error for a rejected handshake.
-pub(crate) async fn refusal(client: &ClientSecurity, server: &Acceptor) -> String {
-    let error = meet(client, server).await.unwrap_err();
+pub(crate) async fn handshake_error(client: &ClientSecurity, server: &Acceptor) -> String {
+    let error = handshake(client, server).await.unwrap_err();
     assert!(error.is_authentication(), "{error}");
     error.to_string()
 }

@@ -4,7 +4,7 @@ use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, 
 use transport::tls::Acceptor;
 
 use crate::certificates::Certified;
-use crate::pair::{meet, mutual, refusal, ssl};
+use crate::pair::{handshake, handshake_error, mutual, ssl};
 
 fn named(name: &str) -> CertificateParams {
     let mut params = CertificateParams::new(["localhost".to_owned()]).unwrap();
@@ -34,11 +34,11 @@ async fn trusted_non_ca_certificate_cannot_sign_others() {
     ] {
         let [signer, signed] = signer_and_signed(is_ca, usages);
         let (client, server) = (ssl(signer.inline()), mutual(signer.inline()));
-        assert_eq!(meet(&client, &server).await.unwrap(), "User:CN=ann");
-        refusal(&ssl(signed.inline()), &server).await;
-        refusal(&client, &Acceptor::new(&signed.inline()).unwrap()).await;
+        assert_eq!(handshake(&client, &server).await.unwrap(), "User:CN=ann");
+        handshake_error(&ssl(signed.inline()), &server).await;
+        handshake_error(&client, &Acceptor::new(&signed.inline()).unwrap()).await;
     }
     let [_, signed] = signer_and_signed(authority(), vec![KeyUsagePurpose::KeyCertSign]);
-    let met = meet(&ssl(signed.inline()), &mutual(signed.inline())).await;
+    let met = handshake(&ssl(signed.inline()), &mutual(signed.inline())).await;
     assert_eq!(met.unwrap(), "User:CN=admin");
 }

@@ -4,7 +4,7 @@ use transport::Properties;
 use transport::tls::Acceptor;
 
 use crate::certificates::{Authority, properties, with};
-use crate::pair::{meet, mutual, refusal, ssl};
+use crate::pair::{handshake, handshake_error, mutual, ssl};
 
 /// Output of Java's `X500Principal.getName()` for the certificate in `chain.pem`.
 const ANN: &str =
@@ -25,7 +25,7 @@ fn stores(key: &str, trust: &str) -> Properties {
 }
 
 #[tokio::test]
-async fn every_format_gives_the_key_with_its_chain() {
+async fn loads_key_and_chain_from_every_format() {
     let one_line = |name| std::fs::read_to_string(path(name)).unwrap().replace('\n', " ");
     let inline = properties(&[
         ("ssl.keystore.key", &one_line("encrypted.pem")),
@@ -42,14 +42,14 @@ async fn every_format_gives_the_key_with_its_chain() {
     let no_password = with(stores("legacy.p12", "trust.jks"), &[("ssl.truststore.password", "")]);
     let server = mutual(stores("key.jks", "trust.jks"));
     for keys in [inline, apart, no_password, stores("openssl.p12", "trust.p12")] {
-        assert_eq!(meet(&ssl(keys), &server).await.unwrap(), ANN);
+        assert_eq!(handshake(&ssl(keys), &server).await.unwrap(), ANN);
     }
 }
 
 #[tokio::test]
-async fn a_key_store_can_be_its_own_trust_store() {
+async fn key_store_can_serve_as_trust_store() {
     let keys = stores("own.p12", "own.p12");
-    assert_eq!(meet(&ssl(keys.clone()), &mutual(keys)).await.unwrap(), "User:CN=localhost");
+    assert_eq!(handshake(&ssl(keys.clone()), &mutual(keys)).await.unwrap(), "User:CN=localhost");
 }
 
 #[tokio::test]
@@ -57,14 +57,14 @@ async fn accepts_v1_certificate_signed_by_trusted_ca() {
     for version in ["TLSv1.2", "TLSv1.3"] {
         let keys = |name| with(stores(name, "root.pem"), &[("ssl.enabled.protocols", version)]);
         let (client, server) = (ssl(keys("version1.pem")), mutual(keys("version1.pem")));
-        assert_eq!(meet(&client, &server).await.unwrap(), "User:CN=localhost");
-        refusal(&ssl(keys("forged.pem")), &server).await;
-        refusal(&client, &mutual(keys("forged.pem"))).await;
+        assert_eq!(handshake(&client, &server).await.unwrap(), "User:CN=localhost");
+        handshake_error(&ssl(keys("forged.pem")), &server).await;
+        handshake_error(&client, &mutual(keys("forged.pem"))).await;
     }
 }
 
 #[test]
-fn an_error_names_key_file_and_cause_and_no_secret() {
+fn error_names_key_file_and_cause_without_secrets() {
     let (chain, jks) = (path("chain.pem"), path("key.jks"));
     let other = Authority::new("other").client("a").key_pem;
     for (name, more, cause) in [
@@ -111,8 +111,11 @@ fn rejects_truncated_store() {
 async fn verifies_ecdsa_with_sha512() {
     let [p256, p384] = ["p256", "p384"]
         .map(|curve| stores(&format!("{curve}-sha512.pem"), &format!("{curve}-root.pem")));
-    refusal(&ssl(p256.clone()), &mutual(p384.clone())).await;
+    handshake_error(&ssl(p256.clone()), &mutual(p384.clone())).await;
     for keys in [p256, p384] {
-        assert_eq!(meet(&ssl(keys.clone()), &mutual(keys)).await.unwrap(), "User:CN=localhost");
+        assert_eq!(
+            handshake(&ssl(keys.clone()), &mutual(keys)).await.unwrap(),
+            "User:CN=localhost"
+        );
     }
 }

@@ -47,11 +47,11 @@ fn each_kind_has_its_own_precedence() {
 fn address_uses_specific_quota_or_unshared_default() {
     let mut quotas = Quotas::default();
     set(&mut quotas, &[("ip", Some("192.0.2.1"))], Kind::Connection, Some(1.0));
-    let of = |quotas: &Quotas, ip: &str| quotas.of_address(ip.parse().unwrap());
-    assert_eq!(of(&quotas, "192.0.2.2"), None);
+    let quota_for = |quotas: &Quotas, ip: &str| quotas.of_address(ip.parse().unwrap());
+    assert_eq!(quota_for(&quotas, "192.0.2.2"), None);
     set(&mut quotas, &[("ip", None)], Kind::Connection, Some(2.0));
-    assert_eq!(of(&quotas, "::ffff:192.0.2.1").unwrap().limit, 1.0);
-    assert_eq!(of(&quotas, "192.0.2.2").unwrap().limit, 2.0);
-    assert_ne!(of(&quotas, "192.0.2.2"), of(&quotas, "192.0.2.3"));
+    assert_eq!(quota_for(&quotas, "::ffff:192.0.2.1").unwrap().limit, 1.0);
+    assert_eq!(quota_for(&quotas, "192.0.2.2").unwrap().limit, 2.0);
+    assert_ne!(quota_for(&quotas, "192.0.2.2"), quota_for(&quotas, "192.0.2.3"));
     assert!(!quotas.has_any_for_clients());
 }

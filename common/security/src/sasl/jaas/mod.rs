@@ -45,15 +45,15 @@ pub fn parse_file(text: &str) -> Result<BTreeMap<String, Vec<Entry>>, JaasError>
             Token::Text(name) if !sections.contains_key(&name) => name,
             _ => return Err(tokens.error("the name of a further section")),
         };
-        tokens.expect(&Token::Sign('{'), "`{`")?;
+        tokens.expect(&Token::Symbol('{'), "`{`")?;
         let mut entries = Vec::new();
         loop {
             match tokens.read()? {
-                Token::Sign('}') => break,
+                Token::Symbol('}') => break,
                 first => entries.push(entry(first, &mut tokens)?),
             }
         }
-        tokens.expect(&Token::Sign(';'), "`;` after the section")?;
+        tokens.expect(&Token::Symbol(';'), "`;` after the section")?;
         sections.insert(name, entries);
     }
 }
@@ -68,11 +68,11 @@ fn entry(first: Token, tokens: &mut Tokens<'_>) -> Result<Entry, JaasError> {
     let mut options = BTreeMap::new();
     loop {
         let key = match tokens.read()? {
-            Token::Sign(';') => return Ok(Entry { module, options }),
+            Token::Symbol(';') => return Ok(Entry { module, options }),
             Token::Text(key) => key,
             _ => return Err(tokens.error("an option, or `;` after the last one")),
         };
-        tokens.expect(&Token::Sign('='), "`=` after the option's name")?;
+        tokens.expect(&Token::Symbol('='), "`=` after the option's name")?;
         options.insert(key, tokens.text("the option's value")?);
     }
 }

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn an_entry_has_words_quotes_escapes_and_comments() {
+fn parses_words_quotes_escapes_and_comments() {
     let text =
         "a.b.PlainLoginModule /* x */ Required // y\n username=al-1 password='p\"\\t\\101\\\\;' ;";
     let entry = parse(text).unwrap();
@@ -26,7 +26,7 @@ fn error_has_position_and_no_secret() {
 }
 
 #[test]
-fn a_file_has_sections() {
+fn parses_file_sections() {
     let sections = parse_file("KafkaServer { M required a=b; N optional; };\nx.Y {};").unwrap();
     assert_eq!((sections["KafkaServer"].len(), sections["x.Y"].len()), (2, 0));
     assert!(parse_file("A { M required; }").is_err());

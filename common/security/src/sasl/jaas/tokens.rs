@@ -6,20 +6,20 @@ use super::JaasError;
 pub(super) enum Token {
     /// A word or quoted string.
     Text(String),
-    Sign(char),
+    Symbol(char),
     End,
 }
 
 pub(super) struct Tokens<'a> {
-    whole: &'a str,
+    input: &'a str,
     rest: &'a str,
     /// Where the last token begins.
     start: usize,
 }
 
 impl<'a> Tokens<'a> {
-    pub(super) fn new(whole: &'a str) -> Self {
-        Self { whole, rest: whole, start: 0 }
+    pub(super) fn new(input: &'a str) -> Self {
+        Self { input, rest: input, start: 0 }
     }
 
     pub(super) fn read(&mut self) -> Result<Token, JaasError> {
@@ -32,7 +32,7 @@ impl<'a> Tokens<'a> {
         }
         match self.take() {
             Some(quote @ ('"' | '\'')) => self.quoted(quote).map(Token::Text),
-            Some(sign) => Ok(Token::Sign(sign)),
+            Some(symbol) => Ok(Token::Symbol(symbol)),
             None => Ok(Token::End),
         }
     }
@@ -54,7 +54,7 @@ impl<'a> Tokens<'a> {
 
     /// Creates an error at the last token.
     pub(super) fn error(&self, expected: &'static str) -> JaasError {
-        let before = self.whole.get(..self.start).unwrap_or_default();
+        let before = self.input.get(..self.start).unwrap_or_default();
         let column = before.chars().rev().take_while(|c| *c != '\n').count() + 1;
         JaasError { line: before.matches('\n').count() + 1, column, expected }
     }
@@ -69,7 +69,7 @@ impl<'a> Tokens<'a> {
     fn skip_comments(&mut self) -> Result<(), JaasError> {
         loop {
             self.rest = self.rest.trim_start();
-            self.start = self.whole.len() - self.rest.len();
+            self.start = self.input.len() - self.rest.len();
             if let Some(comment) = self.rest.strip_prefix("//") {
                 self.rest = comment.split_once('\n').unwrap_or_default().1;
             } else if let Some(comment) = self.rest.strip_prefix("/*") {

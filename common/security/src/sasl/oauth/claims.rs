@@ -38,14 +38,14 @@ impl Expected {
         let token = Token::parse(token)?;
         keys.verify(&token)?;
         let claims = Claims(token.claims()?);
-        claims.time("iat")?.ok_or_else(|| wrong("iat"))?;
+        claims.time("iat")?.ok_or_else(|| invalid_claim("iat"))?;
         if self.issuer.as_deref().is_some_and(|issuer| claims.text("iss") != Some(issuer)) {
-            return Err(wrong("iss"));
+            return Err(invalid_claim("iss"));
         }
         let is_ours = |audience: &str| self.audiences.iter().any(|ours| ours == audience);
         let has_audience = claims.0.contains_key("aud") || !self.audiences.is_empty();
         if has_audience && !claims.texts("aud").any(is_ours) {
-            return Err(wrong("aud"));
+            return Err(invalid_claim("aud"));
         }
         claims.proved(&self.subject_claim, now_ms, self.clock_skew_ms)
     }
@@ -60,10 +60,11 @@ impl Unsecured {
         }
         let claims = Claims(token.claims()?);
         if claims.time("iat")?.is_some_and(|at| at > now_ms.saturating_add(self.clock_skew_ms)) {
-            return Err(wrong("iat"));
+            return Err(invalid_claim("iat"));
         }
         let proved = claims.proved(&self.subject_claim, now_ms, self.clock_skew_ms)?;
-        let has = |scope: &String| claims.texts(&self.scope_claim).any(|of| of.trim() == scope);
+        let has =
+            |scope: &String| claims.texts(&self.scope_claim).any(|granted| granted.trim() == scope);
         self.required_scopes.iter().all(has).then_some(proved).ok_or(TokenError::Scope)
     }
 }
@@ -83,25 +84,26 @@ impl Claims {
 
     /// Returns a time claim in milliseconds since the Unix epoch.
     fn time(&self, name: &str) -> Result<Option<i64>, TokenError> {
-        let seconds = self.0.get(name).map(|value| value.as_f64().ok_or_else(|| wrong(name)));
+        let seconds =
+            self.0.get(name).map(|value| value.as_f64().ok_or_else(|| invalid_claim(name)));
         Ok(seconds.transpose()?.map(|seconds| (seconds * 1000.0) as i64))
     }
 
     /// Returns the token's subject if the token is currently valid.
     fn proved(&self, subject: &str, now_ms: i64, skew_ms: i64) -> Result<Proved, TokenError> {
-        let expires_ms = self.time("exp")?.ok_or_else(|| wrong("exp"))?;
+        let expires_ms = self.time("exp")?.ok_or_else(|| invalid_claim("exp"))?;
         if now_ms.saturating_sub(skew_ms) >= expires_ms {
             return Err(TokenError::Expired);
         }
         if self.time("nbf")?.is_some_and(|from| from > now_ms.saturating_add(skew_ms)) {
-            return Err(wrong("nbf"));
+            return Err(invalid_claim("nbf"));
         }
         let name = self.text(subject).map(str::trim).filter(|name| !name.is_empty());
-        let user = Proved::user(name.ok_or_else(|| wrong(subject))?);
+        let user = Proved::user(name.ok_or_else(|| invalid_claim(subject))?);
         Ok(Proved { expires_ms: Some(expires_ms), ..user })
     }
 }
 
-fn wrong(claim: &str) -> TokenError {
+fn invalid_claim(claim: &str) -> TokenError {
     TokenError::Claim(claim.to_owned())
 }

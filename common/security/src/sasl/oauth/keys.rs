@@ -24,11 +24,11 @@ struct Key {
     id: Option<String>,
     /// Algorithm to which the key is restricted.
     algorithm: Option<String>,
-    public: Public,
+    public: PublicKey,
 }
 
 #[derive(Debug)]
-enum Public {
+enum PublicKey {
     Rsa(RsaPublicKeyComponents<Vec<u8>>),
     /// An uncompressed point.
     Elliptic {
@@ -69,7 +69,7 @@ impl KeySet {
         }
         match serde_json::from_slice(json) {
             Ok(Document { keys }) if keys.len() <= MAX_KEYS => {
-                Ok(Self(keys.iter().filter_map(Key::of).collect()))
+                Ok(Self(keys.iter().filter_map(Key::from_json).collect()))
             }
             _ => Err(KeySetError),
         }
@@ -77,7 +77,8 @@ impl KeySet {
 
     /// Returns whether the token's key is missing, so that a refresh might help.
     pub fn lacks_key_of(&self, token: &Token<'_>) -> bool {
-        Algorithm::named(&token.header.alg).is_some() && !self.0.iter().any(|key| key.fits(token))
+        Algorithm::named(&token.header.alg).is_some()
+            && !self.0.iter().any(|key| key.matches(token))
     }
 
     pub(super) fn verify(&self, token: &Token<'_>) -> Result<(), TokenError> {
@@ -85,22 +86,22 @@ impl KeySet {
         if self.lacks_key_of(token) {
             return Err(TokenError::UnknownKey);
         }
-        let has_signed = |key: &Key| key.fits(token) && key.has_signed(algorithm, token);
+        let has_signed = |key: &Key| key.matches(token) && key.has_signed(algorithm, token);
         self.0.iter().any(has_signed).then_some(()).ok_or(TokenError::Signature)
     }
 }
 
 impl Key {
-    fn of(json: &Value) -> Option<Self> {
+    fn from_json(json: &Value) -> Option<Self> {
         let text = |name: &str| json.get(name).and_then(Value::as_str);
         let bytes = |name: &str| decode(text(name)?);
         // Some providers write a number with a zero byte in front.
         let number = |name| Some(bytes(name)?.into_iter().skip_while(|byte| *byte == 0).collect());
         let public = match (text("use").unwrap_or("sig"), text("kty")?) {
             ("sig", "RSA") => {
-                Public::Rsa(RsaPublicKeyComponents { n: number("n")?, e: number("e")? })
+                PublicKey::Rsa(RsaPublicKeyComponents { n: number("n")?, e: number("e")? })
             }
-            ("sig", "EC") => Public::Elliptic {
+            ("sig", "EC") => PublicKey::Elliptic {
                 curve: text("crv")?.to_owned(),
                 point: [vec![4], bytes("x")?, bytes("y")?].concat(),
             },
@@ -110,7 +111,7 @@ impl Key {
         Some(Self { id, algorithm, public })
     }
 
-    fn fits(&self, token: &Token<'_>) -> bool {
+    fn matches(&self, token: &Token<'_>) -> bool {
         let header = &token.header;
         (header.kid.is_none() || header.kid == self.id)
             && self.algorithm.as_ref().is_none_or(|algorithm| *algorithm == header.alg)
@@ -119,9 +120,14 @@ impl Key {
     fn has_signed(&self, algorithm: Algorithm, token: &Token<'_>) -> bool {
         let (signed, signature) = (token.signed.as_bytes(), &token.signature);
         match (&self.public, algorithm) {
-            (Public::Rsa(key), Algorithm::Rsa(how)) => key.verify(how, signed, signature).is_ok(),
-            (Public::Elliptic { curve, point }, Algorithm::Elliptic(of, how)) if curve == of => {
-                UnparsedPublicKey::new(how, point).verify(signed, signature).is_ok()
+            (PublicKey::Rsa(key), Algorithm::Rsa(parameters)) => {
+                key.verify(parameters, signed, signature).is_ok()
+            }
+            (
+                PublicKey::Elliptic { curve, point },
+                Algorithm::Elliptic(expected_curve, parameters),
+            ) if curve == expected_curve => {
+                UnparsedPublicKey::new(parameters, point).verify(signed, signature).is_ok()
             }
             _ => false,
         }

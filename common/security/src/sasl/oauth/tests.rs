@@ -54,7 +54,7 @@ fn alice() -> Result<Proved, TokenError> {
 }
 
 #[test]
-fn every_rsa_algorithm_accepts_what_openssl_has_signed() {
+fn verifies_openssl_signatures_for_every_rsa_algorithm() {
     let document = include_bytes!("signed_by_openssl.json");
     let keys = KeySet::parse(document).unwrap();
     let tokens = serde_json::from_slice::<Value>(document).unwrap()["tokens"].take();
@@ -107,7 +107,7 @@ fn accepts_only_provider_signature() {
 }
 
 #[test]
-fn an_unsecured_token_needs_its_scopes() {
+fn unsecured_token_requires_scopes() {
     let rules = Unsecured {
         subject_claim: "sub".to_owned(),
         scope_claim: "scope".to_owned(),

@@ -7,7 +7,7 @@ use subtle::ConstantTimeEq;
 use super::text::{attribute, decode, encode, escape, text};
 use super::{Credential, Hash, ITERATIONS, LastSalted, client_key, xor};
 use crate::sasl::SaslError;
-use crate::sasl::client::refusal;
+use crate::sasl::client::server_error;
 
 /// Fewer would make the password easy to guess from the proof; more would let a server keep the
 /// client busy.
@@ -74,7 +74,7 @@ impl Login {
 impl ServerSignature {
     pub(in crate::sasl) fn check(&self, message: &[u8]) -> Result<(), SaslError> {
         if let Some(error) = message.strip_prefix(b"e=") {
-            return Err(refusal(error));
+            return Err(server_error(error));
         }
         let mut attributes = text(message)?.split(',');
         let signature = decode(attribute(&mut attributes, "v=", "the server sent no signature")?)?;

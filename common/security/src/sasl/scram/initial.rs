@@ -48,13 +48,13 @@ impl InitialUser {
     }
 
     fn parse(text: &str) -> Result<Self, &'static str> {
-        const FORM: &str =
+        const SYNTAX: &str =
             "write SCRAM-SHA-512=[name=NAME,password=PASSWORD], without a comma in a value";
-        let (mechanism, fields) = text.split_once("=[").ok_or(FORM)?;
+        let (mechanism, fields) = text.split_once("=[").ok_or(SYNTAX)?;
         let hash = Mechanism::named(mechanism).and_then(Mechanism::scram_hash);
         let hash = hash.ok_or("the mechanism is neither SCRAM-SHA-256 nor SCRAM-SHA-512")?;
-        let fields = fields.strip_suffix(']').ok_or(FORM)?.split(',').map(field);
-        let mut fields: BTreeMap<&str, &str> = fields.collect::<Option<_>>().ok_or(FORM)?;
+        let fields = fields.strip_suffix(']').ok_or(SYNTAX)?.split(',').map(field);
+        let mut fields: BTreeMap<&str, &str> = fields.collect::<Option<_>>().ok_or(SYNTAX)?;
         let name = fields.remove("name").ok_or("the name is missing")?.to_owned();
         let iterations = fields.remove("iterations").map_or(Ok(DEFAULT_ITERATIONS), str::parse);
         let iterations = iterations.ok().filter(|iterations| ITERATIONS.contains(iterations));

@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_password_is_hashed_again_only_for_another_salt_or_count() {
+    fn rehashes_only_when_salt_or_iterations_change() {
         let (last, hash) = (LastSalted::default(), Hash::Sha256);
         let first = last.get(hash, "a", b"salt", 1);
         assert_eq!(last.get(hash, "not looked at", b"salt", 1), first);

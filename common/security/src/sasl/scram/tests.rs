@@ -6,7 +6,7 @@ fn credential(hash: Hash, password: &str, salt: &str) -> Credential {
     Credential::of_password(hash, password, salt.as_bytes(), 4096)
 }
 
-fn log_in(
+fn authenticate(
     hash: Hash,
     password: &str,
     current: &Credential,
@@ -46,20 +46,20 @@ fn client_and_server_match_rfc_7677_example() {
 fn previous_password_requires_same_salt() {
     for hash in Hash::ALL {
         let (new, old) = (credential(hash, "new", "salt"), credential(hash, "old", "salt"));
-        assert_eq!(log_in(hash, "new", &new, Some(&old)), Ok(()));
-        assert_eq!(log_in(hash, "old", &new, Some(&old)), Ok(()));
-        assert_eq!(log_in(hash, "old", &new, None), Err(SaslError::WrongPassword));
+        assert_eq!(authenticate(hash, "new", &new, Some(&old)), Ok(()));
+        assert_eq!(authenticate(hash, "old", &new, Some(&old)), Ok(()));
+        assert_eq!(authenticate(hash, "old", &new, None), Err(SaslError::WrongPassword));
         let other = credential(hash, "old", "pepper");
-        assert_eq!(log_in(hash, "old", &new, Some(&other)), Err(SaslError::WrongPassword));
+        assert_eq!(authenticate(hash, "old", &new, Some(&other)), Err(SaslError::WrongPassword));
         assert!(new.is_of(hash, "new") && !new.is_of(hash, "old"));
     }
 }
 
 #[test]
-fn an_unknown_user_has_a_stable_salt_and_a_wrong_password() {
+fn unknown_user_gets_stable_salt_and_fails() {
     let decoy = |user| Credential::decoy(Hash::Sha512, b"secret", user);
     assert!(decoy("a").is_salted_like(&decoy("a")) && !decoy("a").is_salted_like(&decoy("b")));
-    assert_eq!(log_in(Hash::Sha512, "", &decoy("a"), None), Err(SaslError::WrongPassword));
+    assert_eq!(authenticate(Hash::Sha512, "", &decoy("a"), None), Err(SaslError::WrongPassword));
 }
 
 #[test]
@@ -74,22 +74,22 @@ fn accepts_standard_and_legacy_librdkafka_nonce() {
         let signed = format!("n=u,r=ab,r=abcd,s=c2FsdA==,i=4096,c=biws,r={nonce}");
         let signature = hash.hmac(&stored.stored_key, signed.as_bytes());
         let proof = encode(&xor(&client_key(hash, &salted), &signature));
-        let verdict = challenge.verify(format!("c=biws,r={nonce},p={proof}").as_bytes());
-        assert_eq!(verdict.is_ok(), is_accepted, "{nonce}");
+        let verify = challenge.verify(format!("c=biws,r={nonce},p={proof}").as_bytes());
+        assert_eq!(verify.is_ok(), is_accepted, "{nonce}");
     }
 }
 
 #[test]
 fn client_rejects_malicious_server() {
-    let answer = |challenge: &str| {
+    let response = |challenge: &str| {
         let mut client = ClientExchange::scram(Hash::Sha256, "u", "pw", false, "ab");
         client.step(b"")?;
         client.step(challenge.as_bytes())?;
         client.step(b"v=AAAA")
     };
-    assert_eq!(answer("r=abcd,s=c2FsdA==,i=1"), Err(SaslError::Iterations(1)));
-    assert!(matches!(answer("r=xycd,s=c2FsdA==,i=4096"), Err(SaslError::Malformed(_))));
-    assert_eq!(answer("r=abcd,s=c2FsdA==,i=4096"), Err(SaslError::WrongServerSignature));
+    assert_eq!(response("r=abcd,s=c2FsdA==,i=1"), Err(SaslError::Iterations(1)));
+    assert!(matches!(response("r=xycd,s=c2FsdA==,i=4096"), Err(SaslError::Malformed(_))));
+    assert_eq!(response("r=abcd,s=c2FsdA==,i=4096"), Err(SaslError::WrongServerSignature));
 }
 
 #[test]
@@ -99,11 +99,11 @@ fn corrupted_messages_never_authenticate() {
     let mut client = ClientExchange::scram(hash, "user", "pw", false, "abc");
     let first = client.step(b"").unwrap().unwrap();
     let proof = client.step(b"r=abcdef,s=c2FsdA==,i=4096").unwrap().unwrap();
-    let verdict = |[first, proof]: &[Vec<u8>; 2]| {
+    let verify = |[first, proof]: &[Vec<u8>; 2]| {
         ClientFirst::parse(first)?.challenge(hash, stored.clone(), None, "def").verify(proof)
     };
     let whole = [first, proof];
-    assert!(verdict(&whole).is_ok());
+    assert!(verify(&whole).is_ok());
     for _ in 0..2000 {
         let mut messages = whole.clone();
         let message = &mut messages[random.usize(..2)];
@@ -113,6 +113,6 @@ fn corrupted_messages_never_authenticate() {
             1 => message.insert(at, random.u8(..)),
             _ => message[at] ^= random.u8(1..),
         }
-        assert!(verdict(&messages).is_err(), "{messages:?}");
+        assert!(verify(&messages).is_err(), "{messages:?}");
     }
 }

@@ -17,7 +17,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Result of fetching the ACLs.
 #[derive(Clone, Debug)]
-pub(crate) enum Rules {
+pub(crate) enum AclState {
     Acls(Arc<AclIndex>),
     /// The cluster has no authorizer, so every authenticated user is authorized.
     NoAuthorizer,
@@ -26,26 +26,29 @@ pub(crate) enum Rules {
 }
 
 #[derive(Debug)]
-pub(crate) struct Rights {
+pub(crate) struct AclCache {
     client: Client,
     /// Cached rules and their expiry. Locked during a fetch to coalesce concurrent requests.
-    last: Mutex<Option<(Rules, Instant)>>,
+    last: Mutex<Option<(AclState, Instant)>>,
 }
 
-impl Rights {
-    pub(crate) fn new(client: Client) -> Rights {
-        Rights { client, last: Mutex::default() }
+impl AclCache {
+    pub(crate) fn new(client: Client) -> AclCache {
+        AclCache { client, last: Mutex::default() }
     }
 
-    pub(crate) async fn rules(&self) -> Rules {
+    pub(crate) async fn rules(&self) -> AclState {
         let mut last = self.last.lock().await;
         if let Some((rules, _)) = last.as_ref().filter(|(_, end)| Instant::now() < *end) {
             return rules.clone();
         }
         let rules = self.read().await;
         let lifetime = match &rules {
-            Rules::Unknown(why) => {
-                tracing::warn!(why, "failed to read the ACLs; only super users are authorized");
+            AclState::Unknown(reason) => {
+                tracing::warn!(
+                    why = reason,
+                    "failed to read the ACLs; only super users are authorized"
+                );
                 FAILURE_LIFETIME
             }
             _ => LIFETIME,
@@ -54,13 +57,13 @@ impl Rights {
         rules
     }
 
-    async fn read(&self) -> Rules {
+    async fn read(&self) -> AclState {
         let (admin, all) = (self.client.admin(), AclFilter::any());
         match timeout(READ_TIMEOUT, admin.describe_acls(&all)).await {
-            Ok(Ok(acls)) => Rules::Acls(Arc::new(acls.into_iter().collect())),
-            Ok(Err(error)) if has_no_authorizer(&error) => Rules::NoAuthorizer,
-            Ok(Err(error)) => Rules::Unknown(error.to_string()),
-            Err(_) => Rules::Unknown("no broker has answered in time".to_owned()),
+            Ok(Ok(acls)) => AclState::Acls(Arc::new(acls.into_iter().collect())),
+            Ok(Err(error)) if has_no_authorizer(&error) => AclState::NoAuthorizer,
+            Ok(Err(error)) => AclState::Unknown(error.to_string()),
+            Err(_) => AclState::Unknown("no broker has answered in time".to_owned()),
         }
     }
 }

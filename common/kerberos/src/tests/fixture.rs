@@ -8,7 +8,7 @@ use security::short_names::ShortNames;
 use super::{keytab_file, name};
 use crate::encoding::{Value, fields, flags, integer, message, text, time};
 use crate::key::{Key, Usage};
-use crate::messages::{TICKET, TICKET_SECRET};
+use crate::messages::{ENC_TICKET_PART, TICKET};
 use crate::{Keytab, Replays, SECOND, Service, Ticket};
 
 pub(super) const NOW: i64 = 1_800_000_000 * SECOND + 5;
@@ -16,7 +16,7 @@ pub(super) const MINUTE: i64 = 60 * SECOND;
 
 /// Contents of a test ticket. Its key is the byte `key` repeated 32 times.
 #[derive(Clone, Copy)]
-pub(super) struct Order {
+pub(super) struct TicketSpec {
     pub(super) client: &'static str,
     pub(super) service: &'static str,
     pub(super) version: i64,
@@ -27,7 +27,7 @@ pub(super) struct Order {
     pub(super) ends: i64,
 }
 
-pub(super) const VALID: Order = Order {
+pub(super) const VALID: TicketSpec = TicketSpec {
     client: "ann/laptop",
     service: "kafka/h",
     version: 2,
@@ -38,7 +38,7 @@ pub(super) const VALID: Order = Order {
     ends: NOW + MINUTE,
 };
 
-impl Order {
+impl TicketSpec {
     pub(super) fn ticket(self) -> Ticket {
         let (client, service, key) =
             (name(self.client), name(self.service), Key::random(17).unwrap());
@@ -51,8 +51,8 @@ impl Order {
             (7, time(self.ends).unwrap()),
         ];
         let own = Key::new(18, &[self.key; 32]).unwrap();
-        let sealed = own.seal(Usage::Ticket, &message(TICKET_SECRET, &secret)).unwrap();
-        let cipher = Value::first(&sealed).unwrap().field(2).unwrap().whole.to_vec();
+        let sealed = own.seal(Usage::Ticket, &message(ENC_TICKET_PART, &secret)).unwrap();
+        let cipher = Value::first(&sealed).unwrap().field(2).unwrap().encoded.to_vec();
         let sealed = fields(&[(0, integer(self.kind)), (1, integer(self.version)), (2, cipher)]);
         let ticket =
             [(0, integer(5)), (1, text(&service.realm)), (2, service.encode()), (3, sealed)];

@@ -21,17 +21,17 @@ use crate::settings::Settings;
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Debug)]
-pub(crate) struct Brokers {
+pub(crate) struct SaslVerifier {
     settings: Settings,
     /// This process's security settings, used for TLS.
     security: ClientSecurity,
     /// Index of the server that last responded, which is tried first.
-    answered: AtomicUsize,
+    last_responder: AtomicUsize,
 }
 
-impl Brokers {
-    pub(crate) fn new(settings: Settings, security: ClientSecurity) -> Brokers {
-        Brokers { settings, security, answered: AtomicUsize::new(0) }
+impl SaslVerifier {
+    pub(crate) fn new(settings: Settings, security: ClientSecurity) -> SaslVerifier {
+        SaslVerifier { settings, security, last_responder: AtomicUsize::new(0) }
     }
 
     /// Verifies credentials with a broker and returns the principal and its validity.
@@ -39,7 +39,7 @@ impl Brokers {
         &self,
         credentials: Credentials,
     ) -> Result<(Principal, Duration), Denied> {
-        Ok(self.accepted(credentials).await?.1)
+        Ok(self.authenticate_credentials(credentials).await?.1)
     }
 
     /// Returns the comma-separated SASL listener addresses.
@@ -47,8 +47,8 @@ impl Brokers {
         self.settings.servers.join(",")
     }
 
-    /// Like [`Brokers::verify`], and also returns the accepted security settings.
-    pub(crate) async fn accepted(
+    /// Like [`SaslVerifier::verify`], and also returns the accepted security settings.
+    pub(crate) async fn authenticate_credentials(
         &self,
         credentials: Credentials,
     ) -> Result<(ClientSecurity, (Principal, Duration)), Denied> {
@@ -66,7 +66,7 @@ impl Brokers {
                 }
                 _ => continue,
             };
-            if self.accept(&login).await? {
+            if self.is_accepted(&login).await? {
                 return Ok((login, identity));
             }
         }
@@ -74,30 +74,31 @@ impl Brokers {
     }
 
     /// Returns whether the first reachable broker accepts `login`.
-    async fn accept(&self, login: &ClientSecurity) -> Result<bool, Denied> {
-        let (servers, first) = (&self.settings.servers, self.answered.load(Ordering::Relaxed));
+    async fn is_accepted(&self, login: &ClientSecurity) -> Result<bool, Denied> {
+        let (servers, first) =
+            (&self.settings.servers, self.last_responder.load(Ordering::Relaxed));
         for (index, server) in servers.iter().enumerate().cycle().skip(first).take(servers.len()) {
-            let is_accepted = match log_in(login, server).await {
+            let is_accepted = match authenticate(login, server).await {
                 Ok(()) => true,
-                Err(ConnectError::Login { code, .. }) if is_refusal(code) => false,
+                Err(ConnectError::Login { code, .. }) if is_auth_failure(code) => false,
                 Err(error) => {
                     tracing::warn!(server, %error, "failed to verify a login there");
                     continue;
                 }
             };
-            self.answered.store(index, Ordering::Relaxed);
+            self.last_responder.store(index, Ordering::Relaxed);
             return Ok(is_accepted);
         }
-        let why = "no broker of rest.sasl.bootstrap.servers verifies logins now";
-        Err(Denied::Unavailable(why.to_owned()))
+        let reason = "no broker of rest.sasl.bootstrap.servers verifies logins now";
+        Err(Denied::Unavailable(reason.to_owned()))
     }
 }
 
-fn is_refusal(code: ErrorCode) -> bool {
+fn is_auth_failure(code: ErrorCode) -> bool {
     [ErrorCode::SASL_AUTHENTICATION_FAILED, ErrorCode::UNSUPPORTED_SASL_MECHANISM].contains(&code)
 }
 
-async fn log_in(login: &ClientSecurity, server: &str) -> Result<(), ConnectError> {
+async fn authenticate(login: &ClientSecurity, server: &str) -> Result<(), ConnectError> {
     let host = server.rsplit_once(':').map_or(server, |(host, _)| host.trim_matches(['[', ']']));
     let exchange = async {
         let socket = TcpStream::connect(server).await?;

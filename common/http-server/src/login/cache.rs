@@ -10,25 +10,25 @@ use tokio::time::Instant;
 
 use super::Credentials;
 
-pub(super) const MAX_REMEMBERED: usize = 4_096;
+pub(super) const MAX_ENTRIES: usize = 4_096;
 
 pub(super) type Digest = Vec<u8>;
 
-pub(super) struct Remembered {
+pub(super) struct CredentialCache {
     /// `None` if randomness is unavailable, which disables the cache.
     key: Option<hmac::Key>,
     /// Principals with their expiry times.
     principals: HashMap<Digest, (Principal, Instant)>,
 }
 
-impl Default for Remembered {
-    fn default() -> Remembered {
+impl Default for CredentialCache {
+    fn default() -> CredentialCache {
         let key = hmac::Key::generate(hmac::HMAC_SHA256, &SystemRandom::new()).ok();
-        Remembered { key, principals: HashMap::new() }
+        CredentialCache { key, principals: HashMap::new() }
     }
 }
 
-impl Remembered {
+impl CredentialCache {
     pub(super) fn digest(&self, credentials: &Credentials) -> Option<Digest> {
         // User names are non-empty and contain no colon.
         let (user, secret) = match credentials {
@@ -46,7 +46,7 @@ impl Remembered {
 
     /// Inserts an entry. If the cache is full, evicts the one that expires first.
     pub(super) fn insert(&mut self, digest: Digest, principal: Principal, end: Instant) {
-        if self.principals.len() >= MAX_REMEMBERED
+        if self.principals.len() >= MAX_ENTRIES
             && let Some((first, _)) = self.principals.iter().min_by_key(|(_, (_, end))| *end)
         {
             let first = first.clone();
@@ -56,7 +56,7 @@ impl Remembered {
     }
 }
 
-impl fmt::Debug for Remembered {
+impl fmt::Debug for CredentialCache {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Remembered").field("count", &self.principals.len()).finish_non_exhaustive()
     }
