@@ -99,9 +99,9 @@ impl Topics {
 
     pub(crate) fn ends(&self, topics: &[String]) -> Result<Offsets> {
         let all = topics.iter().flat_map(|topic| self.partitions(topic));
-        let asked: Vec<_> = all.map(|id| (id, OffsetSpec::Latest)).collect();
+        let requested: Vec<_> = all.map(|id| (id, OffsetSpec::Latest)).collect();
         self.wait("list offsets", async {
-            let listed = self.admin.list_offsets(&asked).await;
+            let listed = self.admin.list_offsets(&requested).await;
             listed.into_iter().map(|(id, listed)| Ok((id, listed?.offset))).collect()
         })
     }

@@ -90,12 +90,12 @@ impl Certified {
         ])
     }
 
-    /// Writes or overwrites `keystore.pem` and `truststore.pem` in `folder`, and returns properties
+    /// Writes or overwrites `keystore.pem` and `truststore.pem` in `dir`, and returns properties
     /// that refer to them.
-    pub fn files(&self, folder: &Path) -> Properties {
-        std::fs::create_dir_all(folder).expect("a folder");
+    pub fn files(&self, dir: &Path) -> Properties {
+        std::fs::create_dir_all(dir).expect("a folder");
         let write = |name: &str, text: &str| {
-            let (new, path) = (folder.join("new.pem"), folder.join(name));
+            let (new, path) = (dir.join("new.pem"), dir.join(name));
             std::fs::write(&new, text).and_then(|()| std::fs::rename(&new, &path)).expect("a file");
             path.display().to_string()
         };

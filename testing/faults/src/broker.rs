@@ -38,13 +38,13 @@ struct Clock {
 }
 
 impl Broker {
-    pub(crate) fn new(id: usize, subject: Subject, disk: Kind, folder: &Path) -> Result<Self> {
+    pub(crate) fn new(id: usize, subject: Subject, disk: Kind, dir: &Path) -> Result<Self> {
         Ok(Self {
             id,
             subject,
-            disk: Disk::new(disk, &folder.join(format!("broker-{id}")))?,
+            disk: Disk::new(disk, &dir.join(format!("broker-{id}")))?,
             child: None,
-            log: folder.join(format!("broker-{id}.log")),
+            log: dir.join(format!("broker-{id}.log")),
             clock: None,
             logins: false,
         })
@@ -56,10 +56,10 @@ impl Broker {
     }
 
     /// Makes the wall clock adjustable from the next start.
-    pub(crate) fn with_clock(&mut self, folder: &Path) -> Result<()> {
+    pub(crate) fn with_clock(&mut self, dir: &Path) -> Result<()> {
         let library = find_library("libfaketimeMT.so.1")
             .context("a clock that jumps needs Debian's package faketime")?;
-        self.clock = Some(Clock { library, file: folder.join(format!("clock-{}", self.id)) });
+        self.clock = Some(Clock { library, file: dir.join(format!("clock-{}", self.id)) });
         self.move_clock(0)
     }
 
@@ -87,7 +87,7 @@ impl Broker {
     }
 
     /// Returns whether the process exists, even if paused.
-    pub(crate) fn runs(&mut self) -> Result<bool> {
+    pub(crate) fn is_running(&mut self) -> Result<bool> {
         Ok(match &mut self.child {
             Some(child) => child.try_wait()?.is_none(),
             None => false,
@@ -95,7 +95,7 @@ impl Broker {
     }
 
     /// Returns the last output of a process that exited unexpectedly.
-    pub(crate) fn ended(&mut self) -> Result<Option<String>> {
+    pub(crate) fn unexpected_exit(&mut self) -> Result<Option<String>> {
         let Some(child) = &mut self.child else { return Ok(None) };
         let Some(status) = child.try_wait()? else { return Ok(None) };
         self.child = None;
@@ -139,13 +139,13 @@ impl Broker {
     /// status.
     pub(crate) fn terminate(&mut self) -> Result<Duration> {
         self.signal(Signal::TERM)?;
-        let asked = Instant::now();
+        let requested = Instant::now();
         let child = self.child.as_mut().context("it does not run")?;
         let status = loop {
             if let Some(status) = child.try_wait()? {
                 break status;
             }
-            if asked.elapsed() > STOP_TIMEOUT {
+            if requested.elapsed() > STOP_TIMEOUT {
                 self.kill()?;
                 bail!("broker {} had not ended {STOP_TIMEOUT:?} after SIGTERM", self.id);
             }
@@ -157,7 +157,7 @@ impl Broker {
             "broker {} ended with {status} after SIGTERM",
             self.id
         );
-        Ok(asked.elapsed())
+        Ok(requested.elapsed())
     }
 }
 

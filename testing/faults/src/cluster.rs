@@ -6,16 +6,16 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
 
-use crate::ask::Question;
 use crate::broker::Broker;
 use crate::command::{self, Subject};
 use crate::copies::{COPIES, COPIES_PARTITIONS, LATEST};
 use crate::disk::Kind;
 use crate::network::{KAFKA_PORT, Network, broker_address};
+use crate::query::Query;
 use crate::tool;
 
 /// Long, because the machine may be busy with other things.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The topic of the load.
@@ -36,15 +36,10 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     /// Creates the network and disks without starting brokers.
-    pub(crate) fn new(
-        subject: &Subject,
-        brokers: usize,
-        disk: Kind,
-        folder: &Path,
-    ) -> Result<Self> {
+    pub(crate) fn new(subject: &Subject, brokers: usize, disk: Kind, dir: &Path) -> Result<Self> {
         let network = Network::new(brokers)?;
         let brokers = (0..brokers)
-            .map(|id| Broker::new(id, subject.clone(), disk, folder))
+            .map(|id| Broker::new(id, subject.clone(), disk, dir))
             .collect::<Result<_>>()?;
         Ok(Self { brokers, network })
     }
@@ -65,14 +60,14 @@ impl Cluster {
 
     /// Starts stopped brokers. Returns the last output of those that exited unexpectedly.
     pub(crate) fn start_missing(&mut self) -> Result<Vec<String>> {
-        let mut said = Vec::new();
+        let mut output = Vec::new();
         for id in 0..self.size() {
-            said.extend(self.brokers[id].ended()?);
-            if !self.brokers[id].runs()? {
+            output.extend(self.brokers[id].unexpected_exit()?);
+            if !self.brokers[id].is_running()? {
                 self.start(id)?;
             }
         }
-        Ok(said)
+        Ok(output)
     }
 
     /// Waits for all brokers to join, and creates the workload topic.
@@ -85,17 +80,17 @@ impl Cluster {
         ];
         for (name, partitions, configs) in topics {
             let configs = configs.iter().map(|config| (*config).to_owned()).collect();
-            let create = Question::Create { name: name.into(), partitions, replicas, configs };
-            self.wait("the topics to be made", |cluster| cluster.ask(&create).map(drop))?;
+            let create = Query::Create { name: name.into(), partitions, replicas, configs };
+            self.wait("the topics to be made", |cluster| cluster.query(&create).map(drop))?;
         }
-        self.wait_until_whole()
+        self.wait_until_in_sync()
     }
 
     /// Waits until all brokers are live and all replicas are in sync.
-    pub(crate) fn wait_until_whole(&mut self) -> Result<()> {
+    pub(crate) fn wait_until_in_sync(&mut self) -> Result<()> {
         let replicas = usize::try_from(command::replication_factor(self.size()))?;
         self.wait("all replicas to be in sync", |cluster| {
-            let topic = cluster.ask(&Question::Topic { name: TOPIC.into() })?;
+            let topic = cluster.query(&Query::Topic { name: TOPIC.into() })?;
             let whole = topic["isr"].as_array().is_some_and(|partitions| {
                 partitions.iter().all(|isr| isr.as_array().is_some_and(|isr| isr.len() == replicas))
             });
@@ -107,18 +102,20 @@ impl Cluster {
         })
     }
 
-    fn wait(&mut self, what: &str, ask: impl Fn(&Self) -> Result<()>) -> Result<()> {
-        let end = Instant::now() + ANSWER_TIMEOUT;
+    fn wait(&mut self, description: &str, attempt: impl Fn(&Self) -> Result<()>) -> Result<()> {
+        let end = Instant::now() + RESPONSE_TIMEOUT;
         loop {
             for broker in &mut self.brokers {
-                if let Some(said) = broker.ended()? {
-                    bail!("waiting for {what}: {said}");
+                if let Some(output) = broker.unexpected_exit()? {
+                    bail!("waiting for {description}: {output}");
                 }
             }
-            match ask(self) {
+            match attempt(self) {
                 Ok(()) => return Ok(()),
                 Err(error) if Instant::now() > end => {
-                    return Err(error.context(format!("waited {ANSWER_TIMEOUT:?} for {what}")));
+                    return Err(
+                        error.context(format!("waited {RESPONSE_TIMEOUT:?} for {description}"))
+                    );
                 }
                 Err(_) => std::thread::sleep(POLL_INTERVAL),
             }
@@ -126,13 +123,13 @@ impl Cluster {
     }
 
     /// Returns the first successful response from any broker.
-    fn ask(&self, question: &Question) -> Result<Value> {
+    fn query(&self, query: &Query) -> Result<Value> {
         let mut last = None;
         for id in 0..self.size() {
             let mut command = self.network.in_clients();
-            command.arg(std::env::current_exe()?).arg("ask");
+            command.arg(std::env::current_exe()?).arg("query");
             command.arg(format!("{}:{KAFKA_PORT}", broker_address(id)));
-            command.args(question.arguments());
+            command.args(query.arguments());
             match tool::run_command(&mut command, "") {
                 Ok(text) => return Ok(serde_json::from_str(&text)?),
                 Err(error) => last = Some(error),
@@ -142,21 +139,21 @@ impl Cluster {
     }
 
     /// Retries until the response identifies a broker.
-    fn who(
+    fn find_broker(
         &mut self,
-        what: &str,
-        question: &Question,
+        description: &str,
+        query: &Query,
         field: &dyn Fn(&Value) -> Option<u64>,
     ) -> Result<usize> {
-        let end = Instant::now() + ANSWER_TIMEOUT;
+        let end = Instant::now() + RESPONSE_TIMEOUT;
         loop {
-            let answer = self.ask(question);
-            let id = answer.as_ref().ok().and_then(field).and_then(|id| usize::try_from(id).ok());
+            let response = self.query(query);
+            let id = response.as_ref().ok().and_then(field).and_then(|id| usize::try_from(id).ok());
             if let Some(id) = id.filter(|&id| id < self.size()) {
                 return Ok(id);
             }
             if Instant::now() > end {
-                bail!("no broker is {what} after {ANSWER_TIMEOUT:?}: {answer:?}");
+                bail!("no broker is {description} after {RESPONSE_TIMEOUT:?}: {response:?}");
             }
             std::thread::sleep(POLL_INTERVAL);
         }
@@ -168,18 +165,18 @@ impl Cluster {
     }
 
     pub(crate) fn leader_of(&mut self, topic: &str, partition: usize) -> Result<usize> {
-        let question = Question::Topic { name: topic.into() };
-        self.who("the leader", &question, &move |topic| topic["leaders"][partition].as_u64())
+        let query = Query::Topic { name: topic.into() };
+        self.find_broker("the leader", &query, &move |topic| topic["leaders"][partition].as_u64())
     }
 
     pub(crate) fn coordinator(&mut self, group: &str) -> Result<usize> {
-        let question = Question::Coordinator { group: group.into() };
-        self.who("the group's coordinator", &question, &Value::as_u64)
+        let query = Query::Coordinator { group: group.into() };
+        self.find_broker("the group's coordinator", &query, &Value::as_u64)
     }
 
     pub(crate) fn transaction_coordinator(&mut self, transactional_id: &str) -> Result<usize> {
-        let question = Question::TransactionCoordinator { id: transactional_id.into() };
-        self.who("the transaction coordinator", &question, &Value::as_u64)
+        let query = Query::TransactionCoordinator { id: transactional_id.into() };
+        self.find_broker("the transaction coordinator", &query, &Value::as_u64)
     }
 
     /// Returns the leader of the metadata quorum.
@@ -187,14 +184,14 @@ impl Cluster {
         if self.size() == 1 {
             return Ok(0);
         }
-        self.who("the active controller", &Question::Controller, &Value::as_u64)
+        self.find_broker("the active controller", &Query::Controller, &Value::as_u64)
     }
 
     /// Finalizes features (`NAME=LEVEL`).
     pub(crate) fn finalize(&mut self, features: &[&str]) -> Result<()> {
         let features = features.iter().map(|feature| (*feature).to_owned()).collect();
-        let finalize = Question::Finalize { features };
-        self.wait("features to be finalized", |cluster| cluster.ask(&finalize).map(drop))
+        let finalize = Query::Finalize { features };
+        self.wait("features to be finalized", |cluster| cluster.query(&finalize).map(drop))
     }
 
     /// Returns the value of `bootstrap.servers`.

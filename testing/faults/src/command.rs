@@ -162,7 +162,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_broker_of_a_cluster_knows_all_voters() {
+    fn settings_list_all_voters() {
         let settings = settings(3);
         let voters = settings.iter().find(|setting| setting.starts_with("controller.quorum"));
         let voters = voters.expect("no voters");

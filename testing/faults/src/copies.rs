@@ -23,7 +23,7 @@ pub(crate) const COPIER_NAMES: [&str; 2] = ["copier-0", "copier-1"];
 const KEYS: u64 = 40;
 const KEYS_PER_TRANSACTION: u64 = 8;
 /// One in this many updates is a deletion.
-const DELETED_OF: u64 = 5;
+const DELETE_EVERY: u64 = 5;
 
 /// A half-open offset range in one workload partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,8 +52,8 @@ pub(crate) struct Copied {
 pub(crate) fn overwritten(number: u64) -> impl Iterator<Item = (u64, bool)> {
     (0..KEYS_PER_TRANSACTION).map(move |i| {
         // Transactions cycle through the keys, deleting different ones in each round.
-        let place = number * KEYS_PER_TRANSACTION + i;
-        (place % KEYS, (place + place / KEYS).is_multiple_of(DELETED_OF))
+        let position = number * KEYS_PER_TRANSACTION + i;
+        (position % KEYS, (position + position / KEYS).is_multiple_of(DELETE_EVERY))
     })
 }
 
@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn copies_are_read_back() {
+    fn copies_round_trip() {
         let ranges =
             vec![Range { partition: 0, from: 5, to: 17 }, Range { partition: 3, from: 0, to: 1 }];
         let transaction = Value { producer: "copier-0".into(), number: 7 };

@@ -11,7 +11,7 @@ use crate::tool;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
     /// A plain directory.
-    Folder,
+    Directory,
     /// A file system in memory of [`SMALL_MIB`], which can be filled.
     Small,
     /// ext4 on a memory-backed loop device. Exhausting that memory fails writes and syncs, and a
@@ -30,19 +30,18 @@ const THROTTLES: &str = "/sys/fs/cgroup/blkio";
 #[derive(Debug)]
 pub(crate) struct Disk {
     kind: Kind,
-    folder: PathBuf,
+    dir: PathBuf,
     mounted: Vec<PathBuf>,
     throttle: Option<PathBuf>,
 }
 
 impl Disk {
-    /// Creates `folder` and a new disk in it.
-    pub(crate) fn new(kind: Kind, folder: &Path) -> Result<Self> {
-        let mut disk =
-            Self { kind, folder: folder.to_owned(), mounted: Vec::new(), throttle: None };
+    /// Creates `dir` and a new disk in it.
+    pub(crate) fn new(kind: Kind, dir: &Path) -> Result<Self> {
+        let mut disk = Self { kind, dir: dir.to_owned(), mounted: Vec::new(), throttle: None };
         fs::create_dir_all(disk.root())?;
         match kind {
-            Kind::Folder => {}
+            Kind::Directory => {}
             Kind::Small => disk.mount_memory(disk.root(), SMALL_MIB)?,
             Kind::Device => {
                 fs::create_dir_all(disk.backing())?;
@@ -76,11 +75,11 @@ impl Disk {
     }
 
     fn root(&self) -> PathBuf {
-        self.folder.join("disk")
+        self.dir.join("disk")
     }
 
     fn backing(&self) -> PathBuf {
-        self.folder.join("backing")
+        self.dir.join("backing")
     }
 
     /// Returns the broker's data directory.
@@ -148,13 +147,13 @@ impl Disk {
 
     /// Takes a snapshot.
     pub(crate) fn copy(&self) -> Result<()> {
-        copy(&self.data(), &self.folder.join("copy"))
+        copy(&self.data(), &self.dir.join("copy"))
     }
 
     /// Restores the snapshot.
     pub(crate) fn restore(&self) -> Result<()> {
         self.erase()?;
-        copy(&self.folder.join("copy"), &self.data())
+        copy(&self.dir.join("copy"), &self.data())
     }
 }
 
@@ -164,9 +163,9 @@ impl Drop for Disk {
         for mounted in self.mounted.iter().rev() {
             tool::run("umount", [mounted]).ok();
         }
-        if self.kind != Kind::Folder {
+        if self.kind != Kind::Directory {
             // In-memory mounts leave nothing to inspect.
-            fs::remove_dir_all(&self.folder).ok();
+            fs::remove_dir_all(&self.dir).ok();
         }
     }
 }

@@ -51,7 +51,7 @@ pub(crate) enum Event {
     Revoked(BTreeSet<Partition>),
     Read { partition: Partition, offset: Offset, value: Value },
     Committed { partition: Partition, offset: Offset },
-    Trouble(String),
+    Error(String),
     Bounds { partition: Partition, first: Offset, end: Offset },
     Transaction { number: u64, end: TransactionEnd, ranges: Ranges },
     Copied { partition: Partition, offset: Offset, copy: Copied },
@@ -63,7 +63,7 @@ pub(crate) enum Event {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum TransactionEnd {
     /// The commit was requested.
-    Asked,
+    Requested,
     Committed,
     Aborted,
 }
@@ -134,7 +134,7 @@ fn event(line: &str) -> Result<(Time, Event)> {
         ["C", partition, offset] => {
             Event::Committed { partition: partition.parse()?, offset: offset.parse()? }
         }
-        ["N", error] => Event::Trouble(error.to_owned()),
+        ["N", error] => Event::Error(error.to_owned()),
         ["L", partition, first, end] => Event::Bounds {
             partition: partition.parse()?,
             first: first.parse()?,
@@ -143,7 +143,7 @@ fn event(line: &str) -> Result<(Time, Event)> {
         ["X", number, end, ranges] => Event::Transaction {
             number: number.parse()?,
             end: match end {
-                "asked" => TransactionEnd::Asked,
+                "asked" => TransactionEnd::Requested,
                 "committed" => TransactionEnd::Committed,
                 "aborted" => TransactionEnd::Aborted,
                 _ => bail!("no transaction ends so"),

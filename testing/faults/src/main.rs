@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `command` | broker command lines |
 //! | `network`, `disk`, `broker`, `cluster` | cluster components and fault injection |
-//! | `ask` | leader, coordinator and controller lookups |
+//! | `query` | leader, coordinator and controller lookups |
 //! | `load`, `drivers/`, `driver` | clients under test: librdkafka, Java, and the crate `client` |
 //! | `copies` | the transactional workload |
 //! | `scenario` | scenarios, one file per family |
@@ -16,7 +16,6 @@
 //! cluster over the network, as a user does.
 #![allow(clippy::print_stdout)] // a command line tool
 
-mod ask;
 mod broker;
 mod check;
 mod cluster;
@@ -27,6 +26,7 @@ mod driver;
 mod history;
 mod load;
 mod network;
+mod query;
 mod report;
 mod run;
 mod scenario;
@@ -59,14 +59,14 @@ enum Command {
     List,
     /// Query a broker (used internally, inside a network namespace)
     #[command(hide = true)]
-    Ask {
+    Query {
         address: String,
         #[command(subcommand)]
-        question: ask::Question,
+        query: query::Query,
     },
     /// Run a workload client (used internally)
     #[command(hide = true)]
-    Drive { part: driver::Part, name: String, bootstrap: String },
+    Drive { part: driver::Role, name: String, bootstrap: String },
 }
 
 #[derive(Debug, Args)]
@@ -120,12 +120,12 @@ fn main() -> Result<()> {
         Command::Run(options) => run_all(&options),
         Command::List => {
             for scenario in scenario::all().iter().chain(&scenario::controls()) {
-                println!("{:<24} {}", scenario.name, scenario.story);
+                println!("{:<24} {}", scenario.name, scenario.description);
             }
             Ok(())
         }
-        Command::Ask { address, question } => {
-            println!("{}", ask::answer(&address, &question)?);
+        Command::Query { address, query } => {
+            println!("{}", query::execute(&address, &query)?);
             Ok(())
         }
         Command::Drive { part, name, bootstrap } => driver::run(part, &name, &bootstrap),
@@ -155,7 +155,7 @@ fn run_all(options: &Options) -> Result<()> {
             brokers,
             seed: options.seed,
         };
-        for &scenario in chosen.iter().filter(|scenario| scenario.least_brokers <= brokers) {
+        for &scenario in chosen.iter().filter(|scenario| scenario.min_brokers <= brokers) {
             rows.push(run_one(scenario, &setup, &work)?);
         }
     }
@@ -167,7 +167,7 @@ fn run_all(options: &Options) -> Result<()> {
         None => println!("{text}"),
     }
     let bad: Vec<&str> =
-        rows.iter().filter(|row| !row.is_good()).map(|row| row.scenario.name).collect();
+        rows.iter().filter(|row| !row.has_passed()).map(|row| row.scenario.name).collect();
     println!("scenarios: {} good, {} bad", rows.len() - bad.len(), bad.len());
     if !bad.is_empty() {
         bail!("not as it should be: {}; files in {}", bad.join(", "), work.display());
@@ -182,18 +182,18 @@ fn binary(path: &Path) -> Result<PathBuf> {
 }
 
 fn run_one(scenario: Scenario, setup: &Setup, work: &Path) -> Result<Row> {
-    let folder = work.join(format!("{}-{}", scenario.name, setup.brokers));
-    if folder.exists() {
-        std::fs::remove_dir_all(&folder)?;
+    let dir = work.join(format!("{}-{}", scenario.name, setup.brokers));
+    if dir.exists() {
+        std::fs::remove_dir_all(&dir)?;
     }
-    std::fs::create_dir_all(&folder)?;
+    std::fs::create_dir_all(&dir)?;
     println!("{} on {} brokers …", scenario.name, setup.brokers);
     let started = Instant::now();
-    let outcome = Run::of(&scenario, setup, &folder).map_err(|error| format!("{error:#}"));
+    let outcome = Run::execute(&scenario, setup, &dir).map_err(|error| format!("{error:#}"));
     let row = Row { scenario, brokers: setup.brokers, outcome };
     println!("{:.0} s, {}", started.elapsed().as_secs_f64(), row.summary());
-    if row.is_good() {
-        std::fs::remove_dir_all(&folder)?;
+    if row.has_passed() {
+        std::fs::remove_dir_all(&dir)?;
     }
     Ok(row)
 }
@@ -201,11 +201,11 @@ fn run_one(scenario: Scenario, setup: &Setup, work: &Path) -> Result<Row> {
 fn choose(options: &Options) -> Result<Vec<Scenario>> {
     let all = if options.control { scenario::controls() } else { scenario::all() };
     if options.scenario.is_empty() {
-        let wanted = |scenario: &Scenario| {
+        let is_selected = |scenario: &Scenario| {
             let is_of_set = options.control || options.set == Set::Long || scenario.short;
             is_of_set && (options.older.is_some() || !scenario.upgrades)
         };
-        return Ok(all.into_iter().filter(wanted).collect());
+        return Ok(all.into_iter().filter(is_selected).collect());
     }
     let find = |name: &String| {
         let found = all.iter().find(|scenario| scenario.name == name).copied();

@@ -25,7 +25,7 @@ const PREFIX: &str = "vltava-faults-";
 
 /// Link impairments, applied in each direction.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct BadWire {
+pub(crate) struct LinkImpairment {
     pub(crate) delay_ms: u32,
     pub(crate) jitter_ms: u32,
     pub(crate) loss_percent: u32,
@@ -36,7 +36,7 @@ pub(crate) struct BadWire {
 pub(crate) struct Network {
     prefix: String,
     brokers: usize,
-    made: Vec<String>,
+    namespaces: Vec<String>,
     wires: Vec<(usize, Option<Child>)>,
 }
 
@@ -44,9 +44,9 @@ impl Network {
     pub(crate) fn new(brokers: usize) -> Result<Self> {
         // The PID makes the names unique. Addresses are local to the namespaces.
         let prefix = format!("{PREFIX}{}", std::process::id());
-        let mut network = Self { prefix, brokers, made: Vec::new(), wires: Vec::new() };
+        let mut network = Self { prefix, brokers, namespaces: Vec::new(), wires: Vec::new() };
         let bridge = network.bridge();
-        network.make(&bridge)?;
+        network.create_namespace(&bridge)?;
         tool::words(&format!("ip -n {bridge} link add hub type bridge"))?;
         tool::words(&format!("ip -n {bridge} link set hub up"))?;
         for id in 0..brokers {
@@ -56,15 +56,15 @@ impl Network {
         Ok(network)
     }
 
-    fn make(&mut self, name: &str) -> Result<()> {
+    fn create_namespace(&mut self, name: &str) -> Result<()> {
         tool::run("ip", ["netns", "add", name])
             .context("network namespaces need root, and Debian's package iproute2")?;
-        self.made.push(name.to_owned());
+        self.namespaces.push(name.to_owned());
         tool::words(&format!("ip -n {name} link set lo up")).map(drop)
     }
 
     fn attach(&mut self, name: &str, port: &str, address: &str) -> Result<()> {
-        self.make(name)?;
+        self.create_namespace(name)?;
         let bridge = self.bridge();
         tool::words(&format!(
             "ip -n {bridge} link add {port} type veth peer name eth0 netns {name}"
@@ -96,10 +96,10 @@ impl Network {
         inside(&self.clients())
     }
 
-    /// Drops `node`'s packets from `deaf_to` and to `mute_to`, replacing earlier rules. Client
+    /// Drops `node`'s packets from `drop_from` and to `drop_to`, replacing earlier rules. Client
     /// traffic is unaffected.
-    pub(crate) fn cut(&self, node: usize, deaf_to: &[usize], mute_to: &[usize]) -> Result<()> {
-        let rules = rules(deaf_to, mute_to);
+    pub(crate) fn cut(&self, node: usize, drop_from: &[usize], drop_to: &[usize]) -> Result<()> {
+        let rules = rules(drop_from, drop_to);
         tool::run_command(self.in_broker(node).args(["nft", "-f", "-"]), &rules)
             .context("cutting a connection needs Debian's package nftables")
             .map(drop)
@@ -111,8 +111,8 @@ impl Network {
     }
 
     /// Degrades the link between the broker and the bridge.
-    pub(crate) fn degrade(&mut self, node: usize, wire: BadWire, seed: u64) -> Result<()> {
-        let BadWire { delay_ms, jitter_ms, loss_percent } = wire;
+    pub(crate) fn degrade(&mut self, node: usize, wire: LinkImpairment, seed: u64) -> Result<()> {
+        let LinkImpairment { delay_ms, jitter_ms, loss_percent } = wire;
         let (bridge, port) = (self.bridge(), port(node));
         let netem = format!(
             "tc -n {bridge} qdisc add dev {port} root netem delay {delay_ms}ms {jitter_ms}ms \
@@ -138,10 +138,10 @@ impl Network {
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .spawn()?;
-        let mut said = String::new();
-        BufReader::new(child.stdout.take().context("no output")?).read_line(&mut said)?;
+        let mut output = String::new();
+        BufReader::new(child.stdout.take().context("no output")?).read_line(&mut output)?;
         self.wires.push((node, Some(child)));
-        ensure!(said.trim() == "ready", "the bad wire did not start: {said}");
+        ensure!(output.trim() == "ready", "the bad wire did not start: {output}");
         tool::words(&format!("ip -n {bridge} link set {port} nomaster"))?;
         tool::words(&format!("ip -n {bridge} link set {far} master hub")).map(drop)
     }
@@ -175,7 +175,7 @@ impl Drop for Network {
             child.kill().ok();
             child.wait().ok();
         }
-        for name in &self.made {
+        for name in &self.namespaces {
             tool::run("ip", ["netns", "delete", name]).ok();
         }
     }
@@ -208,7 +208,7 @@ fn inside(name: &str) -> Command {
     command
 }
 
-fn rules(deaf_to: &[usize], mute_to: &[usize]) -> String {
+fn rules(drop_from: &[usize], drop_to: &[usize]) -> String {
     // Create the table first so that deleting it never fails.
     let mut rules = String::from("table inet faults\ndelete table inet faults\n");
     let chain = |rules: &mut String, hook: &str, field: &str, ids: &[usize]| {
@@ -224,8 +224,8 @@ fn rules(deaf_to: &[usize], mute_to: &[usize]) -> String {
         );
     };
     rules.push_str("table inet faults {\n");
-    chain(&mut rules, "input", "saddr", deaf_to);
-    chain(&mut rules, "output", "daddr", mute_to);
+    chain(&mut rules, "input", "saddr", drop_from);
+    chain(&mut rules, "output", "daddr", drop_to);
     rules.push_str("}\n");
     rules
 }

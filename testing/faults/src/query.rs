@@ -24,13 +24,13 @@ const CREATE_TOPICS_VERSION: i16 = 5;
 const FIND_COORDINATOR_VERSION: i16 = 3;
 const DESCRIBE_QUORUM_VERSION: i16 = 0;
 const UPDATE_FEATURES_VERSION: i16 = 2;
-const OF_GROUPS: i8 = 0;
-const OF_TRANSACTIONS: i8 = 1;
+const GROUP_KEY: i8 = 0;
+const TRANSACTION_KEY: i8 = 1;
 const TOPIC_ALREADY_EXISTS: i16 = 36;
 
 /// A request whose result is one line of JSON.
 #[derive(Debug, clap::Subcommand)]
-pub(crate) enum Question {
+pub(crate) enum Query {
     /// Leader and ISR of each partition, and the live brokers
     Topic { name: String },
     /// Creates a topic with configs (`KEY=VALUE`) if it does not exist
@@ -45,7 +45,7 @@ pub(crate) enum Question {
     Finalize { features: Vec<String> },
 }
 
-impl Question {
+impl Query {
     /// Converts the request to command-line arguments.
     pub(crate) fn arguments(&self) -> Vec<String> {
         match self {
@@ -71,19 +71,19 @@ impl Question {
 }
 
 /// Sends the request to the broker at `address`.
-pub(crate) fn answer(address: &str, question: &Question) -> Result<Value> {
+pub(crate) fn execute(address: &str, query: &Query) -> Result<Value> {
     let mut stream = TcpStream::connect_timeout(&address.parse()?, TIMEOUT)?;
     stream.set_nodelay(true)?;
     stream.set_read_timeout(Some(TIMEOUT))?;
-    match question {
-        Question::Topic { name } => topic(&mut stream, name),
-        Question::Create { name, partitions, replicas, configs } => {
+    match query {
+        Query::Topic { name } => topic(&mut stream, name),
+        Query::Create { name, partitions, replicas, configs } => {
             create(&mut stream, name, (*partitions, *replicas), configs)
         }
-        Question::Coordinator { group } => coordinator(&mut stream, group, OF_GROUPS),
-        Question::TransactionCoordinator { id } => coordinator(&mut stream, id, OF_TRANSACTIONS),
-        Question::Controller => controller(&mut stream),
-        Question::Finalize { features } => finalize(&mut stream, features),
+        Query::Coordinator { group } => coordinator(&mut stream, group, GROUP_KEY),
+        Query::TransactionCoordinator { id } => coordinator(&mut stream, id, TRANSACTION_KEY),
+        Query::Controller => controller(&mut stream),
+        Query::Finalize { features } => finalize(&mut stream, features),
     }
 }
 

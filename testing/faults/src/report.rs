@@ -17,35 +17,36 @@ pub(crate) struct Row {
 }
 
 /// Explanation of duplicates that are not violations.
-const SENT_AGAIN: &str = "when a partition reports a batch out of order, librdkafka begins a new producer epoch and sends \
+const RESENT_NOTE: &str = "when a partition reports a batch out of order, librdkafka begins a new producer epoch and sends \
     again what another partition has already (https://github.com/confluentinc/librdkafka/issues/4953)";
 
 impl Row {
     /// Returns whether the run was clean or, for a control, had the expected violation.
-    pub(crate) fn is_good(&self) -> bool {
+    pub(crate) fn has_passed(&self) -> bool {
         let Ok(outcome) = &self.outcome else { return false };
-        match self.scenario.breaks {
-            Some(rule) => outcome.verdict.count(rule) > 0,
+        match self.scenario.expected_violation {
+            Some(rule) => outcome.result.count(rule) > 0,
             None => {
-                let failed = self.scenario.fails_no_write && !outcome.verdict.failed.is_empty();
-                outcome.verdict.is_clean() && outcome.problems.is_empty() && !failed
+                let failed =
+                    self.scenario.forbids_failed_writes && !outcome.result.failed.is_empty();
+                outcome.result.is_clean() && outcome.problems.is_empty() && !failed
             }
         }
     }
 
     /// Returns the summary printed after the run.
     pub(crate) fn summary(&self) -> String {
-        let word = if self.is_good() { "good" } else { "BAD" };
+        let word = if self.has_passed() { "good" } else { "BAD" };
         let mut text = format!("{word}: {}\n", self.cells().join(" | "));
         if let Ok(outcome) = &self.outcome {
-            for line in outcome.verdict.describe() {
+            for line in outcome.result.describe() {
                 let _ = writeln!(text, "  {line}");
             }
-            if outcome.verdict.sent_again > 0 {
-                let count = outcome.verdict.sent_again;
-                let _ = writeln!(text, "  {count} records are there twice: {SENT_AGAIN}");
+            if outcome.result.resent > 0 {
+                let count = outcome.result.resent;
+                let _ = writeln!(text, "  {count} records are there twice: {RESENT_NOTE}");
             }
-            for (error, count) in &outcome.verdict.failed {
+            for (error, count) in &outcome.result.failed {
                 let _ = writeln!(text, "  {count} writes failed: {error}");
             }
             for line in outcome.problems.iter().chain(&outcome.notes) {
@@ -59,15 +60,15 @@ impl Row {
         let mut cells = vec![self.scenario.name.to_owned(), self.brokers.to_string()];
         match &self.outcome {
             Err(error) => cells.push(format!("no verdict: {}", error.replace('\n', " "))),
-            Ok(Outcome { verdict, .. }) => {
-                let failed: usize = verdict.failed.values().sum();
-                let gaps = verdict.longest_gap.values().rev().chain(&verdict.longest_pause);
+            Ok(Outcome { result, .. }) => {
+                let failed: usize = result.failed.values().sum();
+                let gaps = result.longest_gap.values().rev().chain(&result.longest_pause);
                 let gaps: Vec<String> = gaps.map(|&gap| seconds(gap)).collect();
                 cells.extend([
-                    verdict.acknowledged.to_string(),
-                    verdict.transactions.to_string(),
-                    verdict.count(Rule::Lost).to_string(),
-                    verdict.count(Rule::Duplicated).to_string(),
+                    result.acknowledged.to_string(),
+                    result.transactions.to_string(),
+                    result.count(Rule::Lost).to_string(),
+                    result.count(Rule::Duplicated).to_string(),
                     others(self).to_string(),
                     failed.to_string(),
                     gaps.join(" / "),
@@ -86,17 +87,17 @@ fn others(row: &Row) -> usize {
         Rule::NotMonotonic,
         Rule::Skipped,
         Rule::CommittedUnread,
-        Rule::CommitsWentBack,
+        Rule::CommitRegressed,
         Rule::Unseen,
         Rule::TransactionLost,
-        Rule::TransactionTorn,
-        Rule::TransactionDoubled,
+        Rule::TransactionPartial,
+        Rule::TransactionDuplicated,
         Rule::AbortedRead,
         Rule::Outdated,
     ];
     row.outcome.as_ref().map_or(0, |outcome| {
-        let breaches: usize = OTHERS.iter().map(|&rule| outcome.verdict.count(rule)).sum();
-        breaches + outcome.problems.len()
+        let violations: usize = OTHERS.iter().map(|&rule| outcome.result.count(rule)).sum();
+        violations + outcome.problems.len()
     })
 }
 
@@ -123,7 +124,7 @@ pub(crate) fn markdown(rows: &[Row], seed: u64) -> String {
         let _ = writeln!(text, "| {} |", row.cells().join(" | "));
     }
     text.push_str("\n## Scenarios\n\n");
-    text.push_str(&stories(rows));
+    text.push_str(&descriptions(rows));
     let _ = write!(text, "\n## Settings\n\n{}\n", load::quoted());
     let mut sizes: Vec<usize> = rows.iter().map(|row| row.brokers).collect();
     sizes.sort_unstable();
@@ -142,21 +143,21 @@ pub(crate) fn markdown(rows: &[Row], seed: u64) -> String {
 }
 
 /// Describes each scenario, with its first run's notes and any duplicates.
-fn stories(rows: &[Row]) -> String {
+fn descriptions(rows: &[Row]) -> String {
     let mut text = String::new();
     for (number, row) in rows.iter().enumerate() {
         let is_same = |other: &&Row| other.scenario.name == row.scenario.name;
         if rows[..number].iter().any(|other| is_same(&other)) {
             continue;
         }
-        let _ = writeln!(text, "- **{}**: {}", row.scenario.name, row.scenario.story);
+        let _ = writeln!(text, "- **{}**: {}", row.scenario.name, row.scenario.description);
         for note in row.outcome.iter().flat_map(|outcome| &outcome.notes) {
             let _ = writeln!(text, "  - {}", note.replace('\n', " "));
         }
         let outcomes = rows.iter().filter(is_same).flat_map(|row| &row.outcome);
-        let again: usize = outcomes.map(|outcome| outcome.verdict.sent_again).sum();
+        let again: usize = outcomes.map(|outcome| outcome.result.resent).sum();
         if again > 0 {
-            let _ = writeln!(text, "  - {again} records are there twice: {SENT_AGAIN}.");
+            let _ = writeln!(text, "  - {again} records are there twice: {RESENT_NOTE}.");
         }
     }
     text
@@ -180,7 +181,7 @@ mod tests {
             ..Default::default()
         };
         let (notes, problems) = (vec!["broker 0 ended".into()], Vec::new());
-        let outcome = Outcome { verdict: check::check(&history), notes, problems };
+        let outcome = Outcome { result: check::check(&history), notes, problems };
         Row { scenario, brokers: 3, outcome: Ok(outcome) }
     }
 
@@ -188,19 +189,19 @@ mod tests {
     fn scenario_passes_when_clean_and_control_when_violated() {
         let (clean, broken) = ("T\t0\t0\t1\n", "T\t0\t0\t1\nK\t0\t0\t0\t2000000001\n");
         let scenario = scenario::all()[0];
-        assert!(row(scenario, clean).is_good());
-        assert!(!row(scenario, broken).is_good());
+        assert!(row(scenario, clean).has_passed());
+        assert!(!row(scenario, broken).has_passed());
         let control = scenario::controls()[0];
-        assert!(!row(control, clean).is_good());
-        assert!(row(control, broken).is_good());
+        assert!(!row(control, clean).has_passed());
+        assert!(row(control, broken).has_passed());
     }
 
     #[test]
-    fn a_controlled_restart_must_not_fail_a_write() {
+    fn controlled_restart_must_not_fail_writes() {
         let all = scenario::all();
         let rolling = all.iter().find(|scenario| scenario.name == "rolling-restart").unwrap();
-        assert!(!row(*rolling, "T\t0\t0\t1\nF\t0\t0\tX\t2\n").is_good());
-        assert!(row(scenario::all()[0], "T\t0\t0\t1\nF\t0\t0\tX\t2\n").is_good());
+        assert!(!row(*rolling, "T\t0\t0\t1\nF\t0\t0\tX\t2\n").has_passed());
+        assert!(row(scenario::all()[0], "T\t0\t0\t1\nF\t0\t0\tX\t2\n").has_passed());
     }
 
     #[test]

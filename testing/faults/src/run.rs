@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use crate::check::{self, Verdict};
+use crate::check::{self, CheckResult};
 use crate::cluster::{Cluster, PARTITIONS};
 use crate::command::Subject;
-use crate::load::{Care, Drivers, Load};
+use crate::load::{Drivers, Guarantees, Load};
 use crate::scenario::Scenario;
 
 /// Workload duration before the fault and after recovery.
-const CALM: u64 = 3;
+const SETTLE_SECONDS: u64 = 3;
 
 /// Setup shared by all runs.
 #[derive(Debug)]
@@ -41,7 +41,7 @@ pub(crate) struct Run {
 
 #[derive(Debug)]
 pub(crate) struct Outcome {
-    pub(crate) verdict: Verdict,
+    pub(crate) result: CheckResult,
     /// Observations for the report.
     pub(crate) notes: Vec<String>,
     /// Failures that affected no records.
@@ -49,44 +49,44 @@ pub(crate) struct Outcome {
 }
 
 impl Run {
-    /// Runs the scenario with its files in `folder`.
-    pub(crate) fn of(scenario: &Scenario, setup: &Setup, folder: &Path) -> Result<Outcome> {
+    /// Runs the scenario with its files in `dir`.
+    pub(crate) fn execute(scenario: &Scenario, setup: &Setup, dir: &Path) -> Result<Outcome> {
         let older = if scenario.upgrades { setup.older.clone() } else { None };
         let first = older.as_ref().unwrap_or(&setup.subject);
-        let mut cluster = Cluster::new(first, setup.brokers, scenario.disk, folder)?;
+        let mut cluster = Cluster::new(first, setup.brokers, scenario.disk, dir)?;
         for broker in &mut cluster.brokers {
             broker.logins = scenario.logins;
-            if scenario.own_clock {
-                broker.with_clock(folder)?;
+            if scenario.has_fake_clock {
+                broker.with_clock(dir)?;
             }
         }
         cluster.start_missing()?;
         cluster.wait_until_ready().context("before any fault")?;
-        let load = Load::start(&cluster, &setup.drivers, folder, scenario.care)?;
+        let load = Load::start(&cluster, &setup.drivers, dir, scenario.guarantees)?;
         let random = fastrand::Rng::with_seed(setup.seed);
         let subject = setup.subject.clone();
         let (notes, problems) = (Vec::new(), Vec::new());
         let mut run = Self { load, cluster, random, subject, older, notes, problems };
-        run.load_for(CALM)?;
+        run.load_for(SETTLE_SECONDS)?;
         (scenario.act)(&mut run)?;
         run.start_missing()?;
-        if let Err(error) = run.cluster.wait_until_whole() {
+        if let Err(error) = run.cluster.wait_until_in_sync() {
             run.problem(format!("after the fault: {error:#}"));
         }
-        run.load_for(CALM)?;
-        run.judge()
+        run.load_for(SETTLE_SECONDS)?;
+        run.check_history()
     }
 
-    fn judge(mut self) -> Result<Outcome> {
+    fn check_history(mut self) -> Result<Outcome> {
         let history = self.load.finish(&self.cluster)?;
-        let verdict = check::check(&history);
+        let result = check::check(&history);
         // The last two of three brokers must shut down even without a quorum.
         for id in 0..self.cluster.size() {
             if let Err(error) = self.cluster.terminate(id) {
                 self.problems.push(format!("at the end: {error:#}"));
             }
         }
-        Ok(Outcome { verdict, notes: self.notes, problems: self.problems })
+        Ok(Outcome { result, notes: self.notes, problems: self.problems })
     }
 
     /// Runs the workload for `seconds`.
@@ -97,17 +97,17 @@ impl Run {
 
     /// Adds transactional clients to a workload started without them.
     pub(crate) fn start_transactions(&mut self) -> Result<()> {
-        self.load.start_transactions(&self.cluster, Care::Full)
+        self.load.start_transactions(&self.cluster, Guarantees::Full)
     }
 
-    pub(crate) fn start_rights(&mut self) -> Result<()> {
-        self.load.start_rights(&self.cluster)
+    pub(crate) fn start_acl_workload(&mut self) -> Result<()> {
+        self.load.start_acl_workload(&self.cluster)
     }
 
     /// Stops the permissions client, which then checks each broker against the acknowledged
     /// changes.
-    pub(crate) fn check_rights(&mut self) {
-        match self.load.check_rights() {
+    pub(crate) fn check_acl_workload(&mut self) {
+        match self.load.check_acl_workload() {
             Ok(summary) => self.note(summary),
             Err(error) => self.problem(format!("{error:#}")),
         }
@@ -119,13 +119,13 @@ impl Run {
     }
 
     /// Returns the leader of a random partition.
-    pub(crate) fn a_leader(&mut self) -> Result<usize> {
+    pub(crate) fn random_leader(&mut self) -> Result<usize> {
         let partition = self.random.usize(..usize::try_from(PARTITIONS)?);
         self.cluster.leader(partition)
     }
 
     /// Picks `count` random brokers.
-    pub(crate) fn some_brokers(&mut self, count: usize) -> Vec<usize> {
+    pub(crate) fn random_brokers(&mut self, count: usize) -> Vec<usize> {
         let mut all: Vec<usize> = (0..self.cluster.size()).collect();
         self.random.shuffle(&mut all);
         all.truncate(count);
@@ -138,15 +138,15 @@ impl Run {
 
     /// Restarts stopped brokers, as a service manager would, and records unexpected exits.
     pub(crate) fn start_missing(&mut self) -> Result<()> {
-        let said = self.cluster.start_missing()?;
-        self.notes.extend(said);
+        let output = self.cluster.start_missing()?;
+        self.notes.extend(output);
         Ok(())
     }
 
     /// Records unexpected exits.
-    pub(crate) fn note_ended(&mut self) -> Result<()> {
+    pub(crate) fn record_exits(&mut self) -> Result<()> {
         for broker in &mut self.cluster.brokers {
-            self.notes.extend(broker.ended()?);
+            self.notes.extend(broker.unexpected_exit()?);
         }
         Ok(())
     }

@@ -21,7 +21,7 @@ pub(super) fn snapshot(fixture: &Fixture) -> Result<Vec<Contender<'_>>> {
             let name = fixture.name();
             let (config, topic) = prepare(fixture, database, &name, &orders.name)?;
             let round = worker
-                .copy(&name, &config, orders.count(), || orders.have_arrived(topics, &topic))?;
+                .copy(&name, &config, orders.count(), || orders.all_arrived(topics, &topic))?;
             orders.verify_and_delete(topics, &topic, event_key, is_insert_of)?;
             Ok(round)
         })
@@ -48,7 +48,7 @@ pub(super) fn log(fixture: &Fixture) -> Result<Vec<Contender<'_>>> {
         let meter = worker.meter()?;
         let firsts = (2..=orders.count()).step_by(TRANSACTION_ROWS);
         database.sql(&firsts.map(|first| insert(first, TRANSACTION_ROWS)).collect::<String>())?;
-        worker.wait(&name, || orders.have_arrived(topics, &topic))?;
+        worker.wait(&name, || orders.all_arrived(topics, &topic))?;
         let round = meter.finish(rows)?;
 
         worker.delete(&name)?;

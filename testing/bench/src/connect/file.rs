@@ -27,7 +27,7 @@ pub(super) fn source(fixture: &Fixture) -> Result<Vec<Contender<'_>>> {
                 json!({ "connector.class": "FileStreamSource", "file": name, "topic": name });
             topics.create(&name, &[])?;
             let round = worker
-                .copy(&name, &config, orders.count(), || orders.have_arrived(topics, &name))?;
+                .copy(&name, &config, orders.count(), || orders.all_arrived(topics, &name))?;
             orders.verify_and_delete(topics, &name, |_| None, PartialEq::eq)?;
             Ok(round)
         })

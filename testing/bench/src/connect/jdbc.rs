@@ -39,7 +39,7 @@ pub(super) fn source(fixture: &Fixture) -> Result<Vec<Contender<'_>>> {
             let topic = format!("{name}{}", orders.name);
             topics.create(&topic, &[])?;
             let round = worker
-                .copy(&name, &config, orders.count(), || orders.have_arrived(topics, &topic))?;
+                .copy(&name, &config, orders.count(), || orders.all_arrived(topics, &topic))?;
             orders.verify_and_delete(topics, &topic, |_| None, PartialEq::eq)?;
             Ok(round)
         })

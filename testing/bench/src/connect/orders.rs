@@ -69,7 +69,7 @@ impl Orders {
         Ok(self)
     }
 
-    pub(super) fn have_arrived(&self, topics: &Topics, topic: &str) -> Result<bool> {
+    pub(super) fn all_arrived(&self, topics: &Topics, topic: &str) -> Result<bool> {
         Ok(topics.count(&[topic.to_owned()])? >= self.count())
     }
 

@@ -48,7 +48,7 @@ pub(super) fn contenders<'a>(
             let topic = format!("{name}.{}", orders.name);
             target.create(&topic, &[])?;
             let round = worker
-                .copy(&name, &config, orders.count(), || orders.have_arrived(target, &topic))?;
+                .copy(&name, &config, orders.count(), || orders.all_arrived(target, &topic))?;
             orders.verify_and_delete(target, &topic, |id| Some(id.to_string()), PartialEq::eq)?;
             Ok(round)
         })

@@ -99,12 +99,12 @@ impl Worker {
     pub(super) fn wait(&self, name: &str, is_done: impl Fn() -> Result<bool>) -> Result<()> {
         let (started, mut checked) = (Instant::now(), Instant::now());
         loop {
-            let asked = Instant::now();
+            let requested = Instant::now();
             if is_done()? {
                 return Ok(());
             }
             // Some checks start a process, and would otherwise take half a core from the worker.
-            let interval = (asked.elapsed() * 3).clamp(POLL_INTERVAL, 5 * POLL_INTERVAL);
+            let interval = (requested.elapsed() * 3).clamp(POLL_INTERVAL, 5 * POLL_INTERVAL);
             if checked.elapsed() > STATUS_INTERVAL {
                 let status = self.send("GET", &format!("/connectors/{name}/status"), "")?;
                 ensure!(

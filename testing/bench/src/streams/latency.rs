@@ -53,11 +53,11 @@ fn measure(topics: &Topics, worker: &Worker, job: &Job) -> Result<Round> {
     let bids = bids.iter().cycle().map(|bid| ProducerRecord::new(topic.clone(), bid.clone()));
     let (producer, consumer) =
         (topics.producer(0, Compression::None), topics.consumer(&job.output));
-    let (meter, began) = (worker.meter_after_startup()?, Instant::now());
+    let (meter, started) = (worker.meter_after_startup()?, Instant::now());
     let ((), mut micros) = topics.wait("pass bids through the worker", async {
         tokio::try_join!(
-            send(&producer, bids.take(records), began),
-            receive(&consumer, records, began)
+            send(&producer, bids.take(records), started),
+            receive(&consumer, records, started)
         )
     })?;
     let round = meter.finish(records as u64)?;
@@ -71,14 +71,14 @@ fn measure(topics: &Topics, worker: &Worker, job: &Job) -> Result<Round> {
 async fn send(
     producer: &Producer,
     records: impl Iterator<Item = ProducerRecord>,
-    began: Instant,
+    started: Instant,
 ) -> Result<()> {
     let (mut due, mut key) = (Duration::ZERO, Bytes::from_static(&[0; 8]));
     for (number, record) in records.enumerate() {
         while due.as_secs_f64() * (RATE as f64) < number as f64 {
             due += TICK;
             key = Bytes::copy_from_slice(&(due.as_micros() as u64).to_be_bytes());
-            tokio::time::sleep_until((began + due).into()).await;
+            tokio::time::sleep_until((started + due).into()).await;
         }
         drop(producer.send(record.with_key(key.clone())).await?);
     }
@@ -86,11 +86,11 @@ async fn send(
 }
 
 /// Returns the latencies after warm-up, in microseconds.
-async fn receive(consumer: &Consumer, records: usize, began: Instant) -> Result<Vec<u64>> {
+async fn receive(consumer: &Consumer, records: usize, started: Instant) -> Result<Vec<u64>> {
     let (mut micros, mut received) = (Vec::with_capacity(records), 0);
     while received < records {
         let polled = consumer.poll(POLL).await?;
-        let now = began.elapsed();
+        let now = started.elapsed();
         ensure!(now < WARM_UP + COUNTED + TIMEOUT, "received {received} of {records} results");
         received += polled.len();
         for record in polled {

@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_event_refers_to_those_of_an_earlier_millisecond() {
+    fn events_refer_only_to_earlier_events() {
         let mut made = BTreeMap::new();
         let mut bids = 0;
         for event in events(Rng::with_seed(1), 0, true).take(1_000) {

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use super::{Rule, Verdict};
+use super::{CheckResult, Rule};
 use crate::history::{Client, Event, History, Offset, Partition, Time};
 
-pub(super) fn check(history: &History, verdict: &mut Verdict) {
+pub(super) fn check(history: &History, result: &mut CheckResult) {
     for consumer in &history.consumers {
-        one_consumer(consumer, verdict);
+        one_consumer(consumer, result);
     }
-    across_assignments(history, verdict);
+    across_assignments(history, result);
 }
 
 /// Within an assignment, commits never regress or pass the consumed position.
-fn one_consumer(consumer: &Client, verdict: &mut Verdict) {
+fn one_consumer(consumer: &Client, result: &mut CheckResult) {
     let mut read: BTreeMap<Partition, Offset> = BTreeMap::new();
     let mut committed: BTreeMap<Partition, Offset> = BTreeMap::new();
     for (_, event) in &consumer.events {
@@ -26,13 +26,13 @@ fn one_consumer(consumer: &Client, verdict: &mut Verdict) {
             Event::Committed { partition, offset } => {
                 let next = read.get(partition).map_or(0, |highest| highest + 1);
                 if *offset > next {
-                    verdict.breach(Rule::CommittedUnread, || {
+                    result.add_violation(Rule::CommittedUnread, || {
                         format!("{}: {partition}@{offset}, read up to {next}", consumer.name)
                     });
                 }
                 let before = committed.insert(*partition, *offset);
                 if let Some(before) = before.filter(|before| offset < before) {
-                    verdict.breach(Rule::CommitsWentBack, || {
+                    result.add_violation(Rule::CommitRegressed, || {
                         format!("{}: {partition}@{offset} after {before}", consumer.name)
                     });
                 }
@@ -43,22 +43,22 @@ fn one_consumer(consumer: &Client, verdict: &mut Verdict) {
 }
 
 /// New owners and the final offsets must be at or after the last acknowledged commit.
-fn across_assignments(history: &History, verdict: &mut Verdict) {
+fn across_assignments(history: &History, result: &mut CheckResult) {
     let mut commits: BTreeMap<Partition, Vec<(Time, Offset)>> = BTreeMap::new();
     for (time, event) in history.consumers.iter().flat_map(|consumer| &consumer.events) {
         if let Event::Committed { partition, offset } = event {
             commits.entry(*partition).or_default().push((*time, *offset));
         }
     }
-    let stands = |partition: Partition, before: Time| {
+    let committed_before = |partition: Partition, before: Time| {
         let known = commits.get(&partition)?;
         known.iter().filter(|(time, _)| *time < before).map(|(_, offset)| *offset).max()
     };
     for consumer in &history.consumers {
-        for (partition, given, first) in first_reads(consumer) {
-            let committed = stands(partition, given);
+        for (partition, assigned_at, first) in first_reads(consumer) {
+            let committed = committed_before(partition, assigned_at);
             if let Some(committed) = committed.filter(|&committed| first < committed) {
-                verdict.breach(Rule::CommitsWentBack, || {
+                result.add_violation(Rule::CommitRegressed, || {
                     format!(
                         "{} resumed at {partition}@{first}, the group had committed {committed}",
                         consumer.name
@@ -68,9 +68,9 @@ fn across_assignments(history: &History, verdict: &mut Verdict) {
         }
     }
     for (&partition, &last) in &history.group_offsets {
-        let committed = stands(partition, Time::MAX);
+        let committed = committed_before(partition, Time::MAX);
         if let Some(committed) = committed.filter(|&committed| last < committed) {
-            verdict.breach(Rule::CommitsWentBack, || {
+            result.add_violation(Rule::CommitRegressed, || {
                 format!("at the end {partition}@{last}, the group had committed {committed}")
             });
         }
@@ -88,8 +88,8 @@ fn first_reads(consumer: &Client) -> Vec<(Partition, Time, Offset)> {
             }
             Event::Revoked(_) => waiting.clear(),
             Event::Read { partition, offset, .. } => {
-                if let Some(given) = waiting.remove(partition) {
-                    found.push((*partition, given, *offset));
+                if let Some(assigned_at) = waiting.remove(partition) {
+                    found.push((*partition, assigned_at, *offset));
                 }
             }
             _ => {}

@@ -3,20 +3,24 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::copies::transactions;
-use super::{Facts, Rule, Verdict};
+use super::{CheckResult, IndexedHistory, Rule};
 use crate::cluster::PARTITIONS;
 use crate::copies::Ranges;
 use crate::history::{Client, Event, History, Offset, Partition, TransactionEnd, Value};
 
 /// Checks that copied ranges are contiguous and end at the group's offsets.
-pub(super) fn check(facts: &Facts, found: &BTreeMap<&Value, &Ranges>, verdict: &mut Verdict) {
+pub(super) fn check(
+    indexed: &IndexedHistory,
+    found: &BTreeMap<&Value, &Ranges>,
+    result: &mut CheckResult,
+) {
     let mut copied: BTreeMap<Partition, Vec<(Offset, Offset, &Value)>> = BTreeMap::new();
     for (transaction, ranges) in found {
         for range in &ranges.0 {
             copied.entry(range.partition).or_default().push((range.from, range.to, transaction));
         }
     }
-    let offsets: BTreeMap<Partition, Offset> = committed(&facts.history.last_copies).collect();
+    let offsets: BTreeMap<Partition, Offset> = committed(&indexed.history.last_copies).collect();
     for partition in 0..PARTITIONS {
         // Without an offset the group would restart at 0.
         let offset = offsets.get(&partition).copied().unwrap_or(0);
@@ -25,42 +29,47 @@ pub(super) fn check(facts: &Facts, found: &BTreeMap<&Value, &Ranges>, verdict: &
         let mut next = 0;
         for &(from, to, transaction) in &*copied {
             if from < next {
-                verdict.breach(Rule::TransactionDoubled, || {
+                result.add_violation(Rule::TransactionDuplicated, || {
                     format!(
                         "{transaction} has copied {partition}@{from} again, up to {next} was copied"
                     )
                 });
             }
-            not_copied(facts, partition, next..from, verdict);
+            not_copied(indexed, partition, next..from, result);
             next = next.max(to);
         }
-        not_copied(facts, partition, next..offset, verdict);
+        not_copied(indexed, partition, next..offset, result);
         if offset < next {
-            verdict.breach(Rule::TransactionTorn, || {
+            result.add_violation(Rule::TransactionPartial, || {
                 format!("{partition} is copied up to {next}, the group's offset is {offset}")
             });
         }
-        for (value, place) in &facts.acknowledged {
-            let place = (place.partition, place.offset);
-            if place.0 == partition && place.1 >= offset && facts.log.contains_key(&place) {
-                verdict.breach(Rule::Unseen, || format!("{value} at {place:?}, by the copiers"));
+        for (value, position) in &indexed.acknowledged {
+            let position = (position.partition, position.offset);
+            if position.0 == partition
+                && position.1 >= offset
+                && indexed.log.contains_key(&position)
+            {
+                result.add_violation(Rule::Unseen, || {
+                    format!("{value} at {position:?}, by the copiers")
+                });
             }
         }
     }
 }
 
 fn not_copied(
-    facts: &Facts,
+    indexed: &IndexedHistory,
     partition: Partition,
     offsets: std::ops::Range<Offset>,
-    verdict: &mut Verdict,
+    result: &mut CheckResult,
 ) {
     if offsets.is_empty() {
         return;
     }
-    let missing = facts.log.range((partition, offsets.start)..(partition, offsets.end)).count();
+    let missing = indexed.log.range((partition, offsets.start)..(partition, offsets.end)).count();
     if missing > 0 {
-        verdict.breach(Rule::TransactionTorn, || {
+        result.add_violation(Rule::TransactionPartial, || {
             format!(
                 "the group went past {partition}@{offsets:?}, and {missing} records have no copy"
             )

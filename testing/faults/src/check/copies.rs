@@ -2,28 +2,28 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Facts, Rule, Verdict, copied_once};
+use super::{CheckResult, IndexedHistory, Rule, copied_once};
 use crate::copies::{Copied, PARTS, Ranges};
 use crate::history::{Client, Event, History, Offset, Partition, TransactionEnd, Value};
 
 /// Transaction outcomes.
 type Ends = BTreeMap<Value, TransactionEnd>;
 
-pub(super) fn check(facts: &Facts, verdict: &mut Verdict) {
-    let history = facts.history;
+pub(super) fn check(indexed: &IndexedHistory, result: &mut CheckResult) {
+    let history = indexed.history;
     if history.copiers.is_empty() {
         return;
     }
-    let of_all = ends(history.copiers.iter().chain(&history.overwriters));
-    let of_copiers = ends(&history.copiers);
+    let all_outcomes = ends(history.copiers.iter().chain(&history.overwriters));
+    let copier_outcomes = ends(&history.copiers);
     let is_committed = |end: &&TransactionEnd| **end == TransactionEnd::Committed;
-    verdict.transactions = of_copiers.values().filter(is_committed).count();
+    result.transactions = copier_outcomes.values().filter(is_committed).count();
     for reader in history.followers.iter().chain([&history.last_copies]) {
-        aborted_read(reader, &of_all, verdict);
+        aborted_read(reader, &all_outcomes, result);
     }
-    inconsistent(history, verdict);
-    let found = whole(history, &of_copiers, verdict);
-    copied_once::check(facts, &found, verdict);
+    inconsistent(history, result);
+    let found = check_complete(history, &copier_outcomes, result);
+    copied_once::check(indexed, &found, result);
 }
 
 /// Returns the last reported state of each transaction.
@@ -54,7 +54,7 @@ fn copies(reader: &Client) -> impl Iterator<Item = ((Partition, Offset), &Copied
 }
 
 /// Detects reads of aborted records.
-fn aborted_read(reader: &Client, ends: &Ends, verdict: &mut Verdict) {
+fn aborted_read(reader: &Client, ends: &Ends, result: &mut CheckResult) {
     let copied = copies(reader).map(|(_, copy)| copy.transaction.clone());
     let latest = reader.events.iter().filter_map(|(_, event)| match event {
         Event::Latest { key, number: Some(number), .. } => {
@@ -66,21 +66,21 @@ fn aborted_read(reader: &Client, ends: &Ends, verdict: &mut Verdict) {
     let read: BTreeSet<Value> = copied.chain(latest).collect();
     for transaction in read {
         if matches!(ends.get(&transaction), None | Some(TransactionEnd::Aborted)) {
-            verdict.breach(Rule::AbortedRead, || format!("{}: {transaction}", reader.name));
+            result.add_violation(Rule::AbortedRead, || format!("{}: {transaction}", reader.name));
         }
     }
 }
 
 /// Checks that every record read is still at the same offset at the end.
-fn inconsistent(history: &History, verdict: &mut Verdict) {
+fn inconsistent(history: &History, result: &mut CheckResult) {
     let last: BTreeMap<_, _> = copies(&history.last_copies).collect();
     for reader in &history.followers {
-        for (place, copy) in copies(reader) {
-            if last.get(&place) != Some(&copy) {
-                verdict.breach(Rule::Inconsistent, || {
-                    let now = last.get(&place).map_or("nothing".into(), ToString::to_string);
+        for (position, copy) in copies(reader) {
+            if last.get(&position) != Some(&copy) {
+                result.add_violation(Rule::Inconsistent, || {
+                    let now = last.get(&position).map_or("nothing".into(), ToString::to_string);
                     format!(
-                        "{} read {copy} at {place:?} of the copies, where {now} is now",
+                        "{} read {copy} at {position:?} of the copies, where {now} is now",
                         reader.name
                     )
                 });
@@ -90,30 +90,31 @@ fn inconsistent(history: &History, verdict: &mut Verdict) {
 }
 
 /// Checks that committed records appear exactly once. Returns the ranges of each transaction found.
-fn whole<'a>(
+fn check_complete<'a>(
     history: &'a History,
     ends: &Ends,
-    verdict: &mut Verdict,
+    result: &mut CheckResult,
 ) -> BTreeMap<&'a Value, &'a Ranges> {
     let mut parts: BTreeMap<&Value, BTreeSet<u64>> = BTreeMap::new();
     let mut found = BTreeMap::new();
-    for (place, copy) in copies(&history.last_copies) {
+    for (position, copy) in copies(&history.last_copies) {
         found.insert(&copy.transaction, &copy.ranges);
         if !parts.entry(&copy.transaction).or_default().insert(copy.part) {
-            verdict
-                .breach(Rule::TransactionDoubled, || format!("{copy} is at {place:?} once more"));
+            result.add_violation(Rule::TransactionDuplicated, || {
+                format!("{copy} is at {position:?} once more")
+            });
         }
     }
     for (transaction, parts) in &parts {
         if parts.len() as u64 != PARTS {
-            verdict.breach(Rule::TransactionTorn, || {
+            result.add_violation(Rule::TransactionPartial, || {
                 format!("of the {PARTS} copies of {transaction} there are {parts:?}")
             });
         }
     }
     for (transaction, end) in ends {
         if *end == TransactionEnd::Committed && !found.contains_key(transaction) {
-            verdict.breach(Rule::TransactionLost, || format!("{transaction} was committed"));
+            result.add_violation(Rule::TransactionLost, || format!("{transaction} was committed"));
         }
     }
     found

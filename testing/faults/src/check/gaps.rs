@@ -7,11 +7,11 @@ use crate::history::{Client, Event, Partition, Time, TransactionEnd};
 /// Returns each producer's longest gap on any partition, in nanoseconds. Writes pending at the end
 /// count until they complete, since producers flush before exiting.
 pub(super) fn longest(producers: &[Client]) -> BTreeMap<String, u64> {
-    producers.iter().map(|producer| (producer.name.clone(), of_one(producer))).collect()
+    producers.iter().map(|producer| (producer.name.clone(), for_producer(producer))).collect()
 }
 
 /// The longest time between two committed transactions of the same copier.
-pub(super) fn of_transactions(copiers: &[Client]) -> Option<u64> {
+pub(super) fn between_transactions(copiers: &[Client]) -> Option<u64> {
     let committed = |copier: &Client| {
         let is_committed = |event: &Event| {
             matches!(event, Event::Transaction { end: TransactionEnd::Committed, .. })
@@ -26,7 +26,7 @@ pub(super) fn of_transactions(copiers: &[Client]) -> Option<u64> {
     pauses.max()
 }
 
-fn of_one(producer: &Client) -> u64 {
+fn for_producer(producer: &Client) -> u64 {
     // The time of the last acknowledgement; of the first attempt, as long as there is none.
     let mut since: BTreeMap<Partition, Time> = BTreeMap::new();
     let mut longest = 0;
@@ -54,11 +54,11 @@ fn of_one(producer: &Client) -> u64 {
             _ => {}
         }
     }
-    longest.max(never_answered(producer, &since, &open))
+    longest.max(longest_pending(producer, &since, &open))
 }
 
 /// Counts the pending writes of a dead or hung producer up to its last line.
-fn never_answered(
+fn longest_pending(
     producer: &Client,
     since: &BTreeMap<Partition, Time>,
     open: &BTreeMap<Partition, u64>,

@@ -3,14 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use super::{Rule, Verdict, copies};
+use super::{CheckResult, Rule, copies};
 use crate::copies::overwritten;
 use crate::history::{Event, History, TransactionEnd};
 
 /// Values that a key may have by now: numbers of transactions, `None` when it may be deleted.
 type Possible = Vec<Option<u64>>;
 
-pub(super) fn check(history: &History, verdict: &mut Verdict) {
+pub(super) fn check(history: &History, result: &mut CheckResult) {
     let mut latest: BTreeMap<&str, Option<u64>> = BTreeMap::new();
     for (_, event) in &history.last_copies.events {
         if let Event::Latest { key, number, .. } = event {
@@ -20,8 +20,9 @@ pub(super) fn check(history: &History, verdict: &mut Verdict) {
     for (key, possible) in possible(history) {
         let is = latest.get(&*key).copied().flatten();
         if !possible.contains(&is) {
-            verdict
-                .breach(Rule::Outdated, || format!("{key} is {is:?}, and should be {possible:?}"));
+            result.add_violation(Rule::Outdated, || {
+                format!("{key} is {is:?}, and should be {possible:?}")
+            });
         }
     }
 }
@@ -37,7 +38,7 @@ fn possible(history: &History) -> BTreeMap<String, Possible> {
             match end {
                 TransactionEnd::Committed => *possible = vec![value],
                 // The commit may have succeeded.
-                TransactionEnd::Asked => possible.push(value),
+                TransactionEnd::Requested => possible.push(value),
                 TransactionEnd::Aborted => {}
             }
         }

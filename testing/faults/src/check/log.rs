@@ -2,61 +2,68 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Facts, Rule, Verdict, reads};
+use super::{CheckResult, IndexedHistory, Rule, reads};
 use crate::history::{Offset, Partition, Value};
 
-pub(super) fn check(facts: &Facts, verdict: &mut Verdict) {
-    let mut places: BTreeMap<&Value, Vec<(Partition, Offset)>> = BTreeMap::new();
-    for (&place, &value) in &facts.log {
-        places.entry(value).or_default().push(place);
+pub(super) fn check(indexed: &IndexedHistory, result: &mut CheckResult) {
+    let mut positions: BTreeMap<&Value, Vec<(Partition, Offset)>> = BTreeMap::new();
+    for (&position, &value) in &indexed.log {
+        positions.entry(value).or_default().push(position);
     }
-    lost(facts, &places, verdict);
-    for (value, places) in &places {
-        if places.len() == 2 && facts.sent_again.contains(value) {
-            verdict.sent_again += 1;
-        } else if places.len() > 1 {
-            verdict.breach(Rule::Duplicated, || format!("{value} is at {places:?}"));
+    lost(indexed, &positions, result);
+    for (value, positions) in &positions {
+        if positions.len() == 2 && indexed.resent.contains(value) {
+            result.resent += 1;
+        } else if positions.len() > 1 {
+            result.add_violation(Rule::Duplicated, || format!("{value} is at {positions:?}"));
         }
     }
-    inconsistent(facts, verdict);
-    reordered(facts, verdict);
+    inconsistent(indexed, result);
+    reordered(indexed, result);
 }
 
-fn lost(facts: &Facts, places: &BTreeMap<&Value, Vec<(Partition, Offset)>>, verdict: &mut Verdict) {
-    for (value, told) in &facts.acknowledged {
-        let found = places.get(value).map_or(&[][..], Vec::as_slice);
-        let place = (told.partition, told.offset);
+fn lost(
+    indexed: &IndexedHistory,
+    positions: &BTreeMap<&Value, Vec<(Partition, Offset)>>,
+    result: &mut CheckResult,
+) {
+    for (value, acknowledged) in &indexed.acknowledged {
+        let found = positions.get(value).map_or(&[][..], Vec::as_slice);
+        let position = (acknowledged.partition, acknowledged.offset);
         if found.is_empty() {
-            let instead = facts.log.get(&place);
-            verdict.breach(Rule::Lost, || {
+            let instead = indexed.log.get(&position);
+            result.add_violation(Rule::Lost, || {
                 let instead = instead.map_or("nothing".into(), ToString::to_string);
-                format!("{value} was acknowledged at {place:?}, where {instead} is now")
+                format!("{value} was acknowledged at {position:?}, where {instead} is now")
             });
-        } else if told.offset >= 0 && !found.contains(&place) {
-            verdict.breach(Rule::Inconsistent, || {
-                format!("{value} was acknowledged at {place:?} and is at {found:?}")
+        } else if acknowledged.offset >= 0 && !found.contains(&position) {
+            result.add_violation(Rule::Inconsistent, || {
+                format!("{value} was acknowledged at {position:?} and is at {found:?}")
             });
         }
     }
 }
 
 /// Checks that all readers agree, including on records missing from the final log.
-fn inconsistent(facts: &Facts, verdict: &mut Verdict) {
-    let mut seen = facts.log.clone();
+fn inconsistent(indexed: &IndexedHistory, result: &mut CheckResult) {
+    let mut seen = indexed.log.clone();
     let mut gone = BTreeSet::new();
     // Include the final reader, whose two reads of an offset may differ.
-    let readers = facts.history.consumers.iter().chain([&facts.history.last_read]);
+    let readers = indexed.history.consumers.iter().chain([&indexed.history.last_read]);
     for reader in readers {
         for (partition, offset, value) in reads(reader) {
-            let place = (partition, offset);
-            let first = *seen.entry(place).or_insert(value);
+            let position = (partition, offset);
+            let first = *seen.entry(position).or_insert(value);
             if first != value {
-                verdict.breach(Rule::Inconsistent, || {
-                    format!("{} read {value} at {place:?}, where others have {first}", reader.name)
+                result.add_violation(Rule::Inconsistent, || {
+                    format!(
+                        "{} read {value} at {position:?}, where others have {first}",
+                        reader.name
+                    )
                 });
-            } else if !facts.log.contains_key(&place) && gone.insert(place) {
-                verdict.breach(Rule::Inconsistent, || {
-                    format!("{} read {value} at {place:?}, where nothing is now", reader.name)
+            } else if !indexed.log.contains_key(&position) && gone.insert(position) {
+                result.add_violation(Rule::Inconsistent, || {
+                    format!("{} read {value} at {position:?}, where nothing is now", reader.name)
                 });
             }
         }
@@ -64,14 +71,14 @@ fn inconsistent(facts: &Facts, verdict: &mut Verdict) {
 }
 
 /// A producer's numbers rise with the offsets of a partition.
-fn reordered(facts: &Facts, verdict: &mut Verdict) {
+fn reordered(indexed: &IndexedHistory, result: &mut CheckResult) {
     let mut highest: BTreeMap<(Partition, &str), (u64, Offset)> = BTreeMap::new();
-    let in_order = |value: &Value| !facts.sent_again.contains(value);
-    for (&(partition, offset), value) in facts.log.iter().filter(|(_, value)| in_order(value)) {
+    let in_order = |value: &Value| !indexed.resent.contains(value);
+    for (&(partition, offset), value) in indexed.log.iter().filter(|(_, value)| in_order(value)) {
         let last = highest.entry((partition, &value.producer)).or_insert((value.number, offset));
         if value.number < last.0 {
             let (number, at) = *last;
-            verdict.breach(Rule::Reordered, || {
+            result.add_violation(Rule::Reordered, || {
                 format!(
                     "partition {partition}: {value} at {offset} after {}:{number} at {at}",
                     value.producer

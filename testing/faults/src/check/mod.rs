@@ -42,11 +42,11 @@ pub(crate) enum Rule {
     NotMonotonic,
     Skipped,
     CommittedUnread,
-    CommitsWentBack,
+    CommitRegressed,
     Unseen,
     TransactionLost,
-    TransactionTorn,
-    TransactionDoubled,
+    TransactionPartial,
+    TransactionDuplicated,
     AbortedRead,
     Outdated,
 }
@@ -62,11 +62,11 @@ impl Rule {
             Self::NotMonotonic => "polls that went back",
             Self::Skipped => "records that a poll left out",
             Self::CommittedUnread => "commits beyond what was read",
-            Self::CommitsWentBack => "committed offsets that went back",
+            Self::CommitRegressed => "committed offsets that went back",
             Self::Unseen => "acknowledged records that the group never read",
             Self::TransactionLost => "committed transactions lost",
-            Self::TransactionTorn => "transactions of which a part is there",
-            Self::TransactionDoubled => "transactions that are there twice",
+            Self::TransactionPartial => "transactions of which a part is there",
+            Self::TransactionDuplicated => "transactions that are there twice",
             Self::AbortedRead => "aborted transactions that were read",
             Self::Outdated => "keys of a compacted topic without their last value",
         }
@@ -75,105 +75,105 @@ impl Rule {
 
 /// The result of checking a history.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Verdict {
+pub(crate) struct CheckResult {
     pub(crate) attempted: usize,
     pub(crate) acknowledged: usize,
     /// Duplicates resent under a new producer epoch, which no broker can detect.
-    pub(crate) sent_again: usize,
+    pub(crate) resent: usize,
     /// Committed transactions.
     pub(crate) transactions: usize,
     /// Writes given up after all retries, by error.
     pub(crate) failed: BTreeMap<String, usize>,
     /// Violation count and first examples, by rule.
-    breaches: BTreeMap<Rule, (usize, Vec<String>)>,
+    violations: BTreeMap<Rule, (usize, Vec<String>)>,
     /// The longest time without an acknowledgement, in nanoseconds, by producer.
     pub(crate) longest_gap: BTreeMap<String, u64>,
     /// The longest time in which a copier committed nothing, in nanoseconds.
     pub(crate) longest_pause: Option<u64>,
 }
 
-impl Verdict {
+impl CheckResult {
     pub(crate) fn count(&self, rule: Rule) -> usize {
-        self.breaches.get(&rule).map_or(0, |(count, _)| *count)
+        self.violations.get(&rule).map_or(0, |(count, _)| *count)
     }
 
     pub(crate) fn is_clean(&self) -> bool {
-        self.breaches.is_empty()
+        self.violations.is_empty()
     }
 
     /// Returns one line per violated rule and per example.
     pub(crate) fn describe(&self) -> Vec<String> {
         let mut lines = Vec::new();
-        for (rule, (count, told)) in &self.breaches {
+        for (rule, (count, examples)) in &self.violations {
             lines.push(format!("{count} {}", rule.name()));
-            lines.extend(told.iter().map(|breach| format!("  {breach}")));
+            lines.extend(examples.iter().map(|violation| format!("  {violation}")));
         }
         lines
     }
 
-    fn breach(&mut self, rule: Rule, tell: impl FnOnce() -> String) {
-        let (count, told) = self.breaches.entry(rule).or_default();
+    fn add_violation(&mut self, rule: Rule, describe: impl FnOnce() -> String) {
+        let (count, examples) = self.violations.entry(rule).or_default();
         *count += 1;
-        if told.len() < EXAMPLES {
-            told.push(tell());
+        if examples.len() < EXAMPLES {
+            examples.push(describe());
         }
     }
 }
 
 /// The acknowledged position of a record. A negative offset means unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Place {
+struct Position {
     partition: Partition,
     offset: Offset,
 }
 
 /// The history, indexed for the checks.
-struct Facts<'a> {
+struct IndexedHistory<'a> {
     history: &'a History,
-    acknowledged: BTreeMap<Value, Place>,
+    acknowledged: BTreeMap<Value, Position>,
     /// Values in flight when their producer bumped its epoch.
-    sent_again: BTreeSet<Value>,
+    resent: BTreeSet<Value>,
     /// The log at the end.
     log: BTreeMap<(Partition, Offset), &'a Value>,
 }
 
 /// Checks a run.
-pub(crate) fn check(history: &History) -> Verdict {
-    let mut verdict = Verdict::default();
+pub(crate) fn check(history: &History) -> CheckResult {
+    let mut result = CheckResult::default();
     let mut acknowledged = BTreeMap::new();
     for producer in &history.producers {
         for (_, event) in &producer.events {
             match event {
-                Event::Attempt { .. } => verdict.attempted += 1,
+                Event::Attempt { .. } => result.attempted += 1,
                 Event::Failed { error, .. } => {
-                    *verdict.failed.entry(error.clone()).or_default() += 1;
+                    *result.failed.entry(error.clone()).or_default() += 1;
                 }
                 Event::Acknowledged { number, partition, offset } => {
                     let value = Value { producer: producer.name.clone(), number: *number };
-                    acknowledged.insert(value, Place { partition: *partition, offset: *offset });
+                    acknowledged.insert(value, Position { partition: *partition, offset: *offset });
                 }
                 _ => {}
             }
         }
     }
-    verdict.acknowledged = acknowledged.len();
+    result.acknowledged = acknowledged.len();
     let mut log = BTreeMap::new();
     for (partition, offset, value) in reads(&history.last_read) {
         log.insert((partition, offset), value);
     }
-    let sent_again = history.producers.iter().flat_map(sent_again).collect();
-    let facts = Facts { history, acknowledged, sent_again, log };
-    log::check(&facts, &mut verdict);
-    polls::check(&facts, &mut verdict);
-    commits::check(history, &mut verdict);
-    copies::check(&facts, &mut verdict);
-    latest::check(history, &mut verdict);
-    verdict.longest_gap = gaps::longest(&history.producers);
-    verdict.longest_pause = gaps::of_transactions(&history.copiers);
-    verdict
+    let resent = history.producers.iter().flat_map(resent).collect();
+    let indexed = IndexedHistory { history, acknowledged, resent, log };
+    log::check(&indexed, &mut result);
+    polls::check(&indexed, &mut result);
+    commits::check(history, &mut result);
+    copies::check(&indexed, &mut result);
+    latest::check(history, &mut result);
+    result.longest_gap = gaps::longest(&history.producers);
+    result.longest_pause = gaps::between_transactions(&history.copiers);
+    result
 }
 
-fn sent_again(producer: &Client) -> BTreeSet<Value> {
+fn resent(producer: &Client) -> BTreeSet<Value> {
     let (mut open, mut again) = (BTreeSet::new(), BTreeSet::new());
     for (_, event) in &producer.events {
         match event {

@@ -2,29 +2,29 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Facts, Rule, Verdict, reads};
+use super::{CheckResult, IndexedHistory, Rule, reads};
 use crate::history::{Client, Event, Offset, Partition, Value};
 
-pub(super) fn check(facts: &Facts, verdict: &mut Verdict) {
-    for consumer in &facts.history.consumers {
-        one_consumer(consumer, facts, verdict);
+pub(super) fn check(indexed: &IndexedHistory, result: &mut CheckResult) {
+    for consumer in &indexed.history.consumers {
+        one_consumer(consumer, indexed, result);
     }
-    if facts.history.consumers.is_empty() {
+    if indexed.history.consumers.is_empty() {
         return;
     }
     let seen: BTreeSet<&Value> =
-        facts.history.consumers.iter().flat_map(reads).map(|(_, _, value)| value).collect();
-    let kept: BTreeSet<&Value> = facts.log.values().copied().collect();
-    for (value, place) in &facts.acknowledged {
+        indexed.history.consumers.iter().flat_map(reads).map(|(_, _, value)| value).collect();
+    let kept: BTreeSet<&Value> = indexed.log.values().copied().collect();
+    for (value, position) in &indexed.acknowledged {
         // Lost records are reported separately.
         if !seen.contains(value) && kept.contains(value) {
-            verdict.breach(Rule::Unseen, || format!("{value}, acknowledged at {place:?}"));
+            result.add_violation(Rule::Unseen, || format!("{value}, acknowledged at {position:?}"));
         }
     }
 }
 
 /// Offsets rise, one by one, as long as the consumer keeps the partition.
-fn one_consumer(consumer: &Client, facts: &Facts, verdict: &mut Verdict) {
+fn one_consumer(consumer: &Client, indexed: &IndexedHistory, result: &mut CheckResult) {
     let mut last: BTreeMap<Partition, Offset> = BTreeMap::new();
     for (_, event) in &consumer.events {
         match event {
@@ -34,15 +34,15 @@ fn one_consumer(consumer: &Client, facts: &Facts, verdict: &mut Verdict) {
                 let before = last.insert(*partition, *offset);
                 let Some(before) = before else { continue };
                 if *offset <= before {
-                    verdict.breach(Rule::NotMonotonic, || {
+                    result.add_violation(Rule::NotMonotonic, || {
                         format!("{}: {partition}@{offset} after {before}", consumer.name)
                     });
                     continue;
                 }
                 let between = (*partition, before + 1)..(*partition, *offset);
-                for (place, value) in facts.log.range(between) {
-                    verdict.breach(Rule::Skipped, || {
-                        format!("{}: {value} at {place:?}", consumer.name)
+                for (position, value) in indexed.log.range(between) {
+                    result.add_violation(Rule::Skipped, || {
+                        format!("{}: {value} at {position:?}", consumer.name)
                     });
                 }
             }

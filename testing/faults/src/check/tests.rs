@@ -25,19 +25,19 @@ fn healthy() -> History {
 }
 
 pub(super) fn broken(history: &History) -> Vec<(Rule, usize)> {
-    check(history).breaches.iter().map(|(rule, (count, _))| (*rule, *count)).collect()
+    check(history).violations.iter().map(|(rule, (count, _))| (*rule, *count)).collect()
 }
 
 #[test]
-fn a_healthy_run_is_clean() {
-    let verdict = check(&healthy());
-    assert!(verdict.is_clean(), "{:?}", verdict.describe());
-    assert_eq!((verdict.attempted, verdict.acknowledged), (2, 2));
+fn healthy_run_is_clean() {
+    let result = check(&healthy());
+    assert!(result.is_clean(), "{:?}", result.describe());
+    assert_eq!((result.attempted, result.acknowledged), (2, 2));
     assert_eq!(unseen(&healthy()), 0);
 }
 
 #[test]
-fn an_acknowledged_record_that_is_gone_is_lost() {
+fn detects_lost_acknowledged_record() {
     let mut history = healthy();
     history.consumers = vec![client("c", &["A 0", "P 0 0 p:0", "C 0 1"])];
     history.group_offsets = [(0, 1)].into();
@@ -67,7 +67,7 @@ fn new_epoch_may_duplicate_in_flight_records() {
     history.last_read = client("last", &["P 0 0 p:0", "P 0 1 p:1", "P 0 2 p:0"]);
     history.producers = vec![client("p", &["T 0 0", "T 1 0", "B", "K 0 0 2", "K 1 0 1"])];
     assert_eq!(broken(&history), []);
-    assert_eq!(check(&history).sent_again, 1);
+    assert_eq!(check(&history).resent, 1);
     // Acknowledged before the epoch bump.
     history.producers = vec![client("p", &["T 0 0", "T 1 0", "K 0 0 0", "B", "K 1 0 1"])];
     assert_eq!(broken(&history), [(Rule::Duplicated, 1)]);
@@ -84,14 +84,14 @@ fn record_at_other_than_acknowledged_offset_is_inconsistent() {
 }
 
 #[test]
-fn two_readers_that_differ_are_inconsistent() {
+fn detects_readers_that_disagree() {
     let mut history = healthy();
     history.consumers.push(client("d", &["A 0", "P 0 0 p:1"]));
     assert_eq!(broken(&history), [(Rule::Inconsistent, 1)]);
 }
 
 #[test]
-fn a_producers_order_is_kept() {
+fn detects_reordered_records() {
     let mut history = healthy();
     history.producers = vec![client("p", &["T 0 0", "T 1 0", "K 0 0 1", "K 1 0 0"])];
     history.consumers = vec![client("c", &["A 0", "P 0 0 p:1", "P 0 1 p:0", "C 0 2"])];
@@ -138,11 +138,11 @@ fn detects_lost_commit_at_rebalance_and_at_end() {
         "c",
         &["A 0", "P 0 0 p:0", "P 0 1 p:1", "C 0 2", "V 0", "A 0", "P 0 0 p:0", "P 0 1 p:1"],
     )];
-    assert_eq!(broken(&history), [(Rule::CommitsWentBack, 1)]);
+    assert_eq!(broken(&history), [(Rule::CommitRegressed, 1)]);
 
     let mut history = healthy();
     history.group_offsets = [(0, 1)].into();
-    assert_eq!(broken(&history), [(Rule::CommitsWentBack, 1)]);
+    assert_eq!(broken(&history), [(Rule::CommitRegressed, 1)]);
 }
 
 #[test]
@@ -155,7 +155,7 @@ fn unconsumed_records_are_unseen() {
 }
 
 #[test]
-fn the_longest_time_without_an_acknowledgement_is_measured_for_each_partition() {
+fn measures_longest_acknowledgement_gap_per_partition() {
     let mut history = healthy();
     // 0 is acknowledged at 30 and 70; 1 is tried at 20 and never answered until the end at 80.
     history.producers =
@@ -172,9 +172,9 @@ fn counts_violations_and_reports_first_few() {
     let lines: Vec<String> = (0..20).map(|i| format!("K {i} 0 {i}")).collect();
     let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
     history.producers = vec![client("p", &lines)];
-    let verdict = check(&history);
-    assert_eq!(verdict.count(Rule::Lost), 18);
-    let told = verdict.describe();
-    assert_eq!(told.len(), 1 + EXAMPLES);
-    assert!(told[0].contains("18 acknowledged records lost"), "{told:?}");
+    let result = check(&history);
+    assert_eq!(result.count(Rule::Lost), 18);
+    let examples = result.describe();
+    assert_eq!(examples.len(), 1 + EXAMPLES);
+    assert!(examples[0].contains("18 acknowledged records lost"), "{examples:?}");
 }

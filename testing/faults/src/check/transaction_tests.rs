@@ -56,37 +56,37 @@ fn copy_of(event: &Event) -> Option<(u64, u64)> {
 }
 
 #[test]
-fn a_healthy_run_is_clean() {
-    let verdict = check(&healthy());
-    assert!(verdict.is_clean(), "{:?}", verdict.describe());
-    assert_eq!(verdict.transactions, 2);
+fn healthy_run_is_clean() {
+    let result = check(&healthy());
+    assert!(result.is_clean(), "{:?}", result.describe());
+    assert_eq!(result.transactions, 2);
     assert_eq!(uncopied(&healthy()), 0);
 }
 
 #[test]
-fn a_committed_transaction_that_is_gone_is_lost() {
+fn detects_lost_transaction() {
     let history = without(|event| copy_of(event).is_some_and(|(number, _)| number == 2));
     // The group's offsets still cover its input.
-    assert_eq!(broken(&history), [(Rule::TransactionLost, 1), (Rule::TransactionTorn, 1)]);
+    assert_eq!(broken(&history), [(Rule::TransactionLost, 1), (Rule::TransactionPartial, 1)]);
 }
 
 #[test]
-fn a_transaction_of_which_a_record_is_gone_is_torn() {
+fn detects_partial_transaction() {
     let history = without(|event| copy_of(event) == Some((2, 1)));
-    assert_eq!(broken(&history), [(Rule::TransactionTorn, 1)]);
+    assert_eq!(broken(&history), [(Rule::TransactionPartial, 1)]);
 }
 
 #[test]
-fn transaction_with_uncommitted_offsets_is_torn() {
+fn transaction_with_uncommitted_offsets_is_partial() {
     let mut history = without(|event| matches!(event, Event::Committed { .. }));
     // The copiers would reprocess input, as they would with too low an offset.
-    assert_eq!(broken(&history), [(Rule::Unseen, 4), (Rule::TransactionTorn, 1)]);
+    assert_eq!(broken(&history), [(Rule::Unseen, 4), (Rule::TransactionPartial, 1)]);
     history.last_copies.events.extend(client("last-follower", &["C 0 2"]).events);
-    assert_eq!(broken(&history), [(Rule::Unseen, 2), (Rule::TransactionTorn, 1)]);
+    assert_eq!(broken(&history), [(Rule::Unseen, 2), (Rule::TransactionPartial, 1)]);
 }
 
 #[test]
-fn records_that_two_transactions_have_copied_are_doubled() {
+fn detects_records_copied_twice() {
     let mut history = healthy();
     history.copiers.push(client("d", &["X 0 asked 0@2-4", "X 0 committed 0@2-4"]));
     for mut line in copies(0, "0@2-4") {
@@ -95,7 +95,7 @@ fn records_that_two_transactions_have_copied_are_doubled() {
     }
     let keys: Vec<String> = latest(0).iter().map(|line| line.replace("c/", "d/")).collect();
     history.last_copies.events.extend(lines("last-follower", &keys).events);
-    assert_eq!(broken(&history), [(Rule::TransactionDoubled, 1)]);
+    assert_eq!(broken(&history), [(Rule::TransactionDuplicated, 1)]);
 }
 
 #[test]
@@ -118,7 +118,7 @@ fn unconfirmed_commit_may_have_either_outcome() {
 }
 
 #[test]
-fn a_key_without_its_last_value_is_outdated() {
+fn detects_outdated_key() {
     let is_of = |event: &Event| matches!(event, Event::Latest { number: Some(2), .. });
     let history = without(is_of);
     let values = overwritten(2).filter(|(_, deleted)| !deleted).count();
@@ -135,7 +135,7 @@ fn uncopied_records_are_unseen() {
 }
 
 #[test]
-fn the_longest_time_without_a_committed_transaction_is_measured() {
+fn measures_longest_gap_between_commits() {
     // Committed at 20 and at 50.
     assert_eq!(check(&healthy()).longest_pause, Some(30));
 }

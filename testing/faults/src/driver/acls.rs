@@ -10,7 +10,7 @@ use security::acl::{Acl, AclFilter, Operation, ResourceType};
 use security::sasl::scram::{DEFAULT_ITERATIONS, Hash};
 use tokio_util::sync::CancellationToken;
 
-use super::{line, rights_check, trouble};
+use super::{acls_check, line, log_error};
 
 pub(super) const HASH: Hash = Hash::Sha256;
 /// Between two changes.
@@ -21,11 +21,11 @@ const IN_USE: usize = 10;
 /// One in this many changes creates a user.
 const NEW_USER_EVERY: u8 = 6;
 /// Minimum acknowledged changes for a meaningful run.
-const LEAST_CHANGES: usize = 100;
+const MIN_CHANGES: usize = 100;
 
 /// A user's ACL and credential state on a broker.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Rights {
+pub(super) struct UserState {
     pub(super) has_acl: bool,
     /// A unique iteration count identifies each password in describe responses.
     pub(super) iterations: Option<u32>,
@@ -34,10 +34,10 @@ pub(super) struct Rights {
 #[derive(Debug, Default)]
 pub(super) struct User {
     pub(super) name: String,
-    pub(super) acknowledged: Rights,
+    pub(super) acknowledged: UserState,
     /// The result of an unacknowledged change. It may apply at any time, so the user is not changed
     /// again.
-    pub(super) unanswered: Option<Rights>,
+    pub(super) unanswered: Option<UserState>,
     /// The iterations of every password that was sent.
     pub(super) passwords: Vec<u32>,
 }
@@ -58,7 +58,7 @@ impl User {
         random: &mut fastrand::Rng,
     ) -> Result<(), ClientError> {
         let mut next = self.acknowledged;
-        let answer = if random.bool() {
+        let response = if random.bool() {
             next.has_acl = !next.has_acl;
             if next.has_acl {
                 admin.create_acls(&[self.acl()]).await
@@ -75,11 +75,11 @@ impl User {
             let password = self.password(iterations);
             admin.upsert_scram_credential(&self.name, HASH, iterations, b"salt", &password).await
         };
-        match answer {
+        match response {
             Ok(()) => self.acknowledged = next,
             Err(_) => self.unanswered = Some(next),
         }
-        answer
+        response
     }
 }
 
@@ -105,21 +105,21 @@ pub(super) async fn run(client: &Client, stop: CancellationToken) -> Result<()> 
                 PAUSE
             }
             Err(error) => {
-                trouble(&error);
+                log_error(&error);
                 super::PAUSE
             }
         };
         stop.run_until_cancelled(tokio::time::sleep(pause)).await;
     }
-    ensure!(acknowledged >= LEAST_CHANGES, "only {acknowledged} changes were acknowledged");
-    let logins = rights_check::check(client, &users).await?;
+    ensure!(acknowledged >= MIN_CHANGES, "only {acknowledged} changes were acknowledged");
+    let logins = acls_check::check(client, &users).await?;
     let unanswered = users.iter().filter(|user| user.unanswered.is_some()).count();
     line(&[
         &"N",
         &format!(
             "{acknowledged} changes of rights were acknowledged and {unanswered} were not; {} logins were accepted and {} refused, \
              all rightly",
-            logins.accepted, logins.refused
+            logins.accepted, logins.rejected
         ),
     ]);
     line(&[&"E"]);

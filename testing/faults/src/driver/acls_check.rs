@@ -9,16 +9,16 @@ use protocol::messages::DescribeUserScramCredentialsRequest;
 use security::acl::AclFilter;
 
 use super::POLL;
-use super::rights::{HASH, Rights, User};
+use super::acls::{HASH, User, UserState};
 use crate::network::{KAFKA_PORT, LOGIN_PORT, broker_address};
 
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(20);
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Default)]
 pub(super) struct Logins {
     pub(super) accepted: usize,
-    pub(super) refused: usize,
+    pub(super) rejected: usize,
 }
 
 /// Compares the descriptions, then tries each user's last two passwords at every broker.
@@ -32,16 +32,16 @@ pub(super) async fn check(client: &Client, users: &[User]) -> Result<Logins> {
         }
     };
     let mut logins = Logins::default();
-    for (user, rights) in users.iter().zip(all) {
+    for (user, acls) in users.iter().zip(all) {
         for &iterations in user.passwords.iter().rev().take(2) {
             for id in 0..client.config().bootstrap.len() {
                 let accepts = accepts(id, &user.name, &user.password(iterations)).await?;
                 ensure!(
-                    accepts == (rights.iterations == Some(iterations)),
+                    accepts == (acls.iterations == Some(iterations)),
                     "broker {id} {} password {iterations} of {user:?}",
                     if accepts { "accepts" } else { "refuses" }
                 );
-                *(if accepts { &mut logins.accepted } else { &mut logins.refused }) += 1;
+                *(if accepts { &mut logins.accepted } else { &mut logins.rejected }) += 1;
             }
         }
     }
@@ -49,13 +49,13 @@ pub(super) async fn check(client: &Client, users: &[User]) -> Result<Logins> {
 }
 
 /// The rights of each user, if they are the same on all brokers and as they were acknowledged.
-async fn agreed(client: &Client, users: &[User]) -> Result<Vec<Rights>> {
+async fn agreed(client: &Client, users: &[User]) -> Result<Vec<UserState>> {
     let mut first = None;
     for id in 0..client.config().bootstrap.len() {
         let all = described(client, id, users).await.with_context(|| format!("broker {id}"))?;
-        for (user, rights) in users.iter().zip(&all) {
-            let is_right = *rights == user.acknowledged || Some(*rights) == user.unanswered;
-            ensure!(is_right, "broker {id} has {rights:?} for {user:?}");
+        for (user, acls) in users.iter().zip(&all) {
+            let is_right = *acls == user.acknowledged || Some(*acls) == user.unanswered;
+            ensure!(is_right, "broker {id} has {acls:?} for {user:?}");
         }
         ensure!(*first.get_or_insert_with(|| all.clone()) == all, "brokers 0 and {id} differ");
     }
@@ -63,7 +63,7 @@ async fn agreed(client: &Client, users: &[User]) -> Result<Vec<Rights>> {
 }
 
 /// The rights of each user at one broker.
-async fn described(client: &Client, id: usize, users: &[User]) -> Result<Vec<Rights>> {
+async fn described(client: &Client, id: usize, users: &[User]) -> Result<Vec<UserState>> {
     let mut acls = client.admin().describe_acls_at(id.try_into()?, &AclFilter::any()).await?;
     let address = format!("{}:{KAFKA_PORT}", broker_address(id));
     let connection = Connection::open(&address, config()).await?;
@@ -74,12 +74,12 @@ async fn described(client: &Client, id: usize, users: &[User]) -> Result<Vec<Rig
         let [info] = &result.credential_infos[..] else { bail!("it describes {result:?}") };
         credentials.insert(result.user.to_string(), u32::try_from(info.iterations)?);
     }
-    let rights = |user: &User| {
+    let state = |user: &User| {
         let (acl, before) = (user.acl(), acls.len());
         acls.retain(|other| *other != acl);
-        Rights { has_acl: acls.len() < before, iterations: credentials.remove(&user.name) }
+        UserState { has_acl: acls.len() < before, iterations: credentials.remove(&user.name) }
     };
-    let all = users.iter().map(rights).collect();
+    let all = users.iter().map(state).collect();
     ensure!(
         acls.is_empty() && credentials.is_empty(),
         "unexpected entries: {acls:?}, {credentials:?}"
@@ -108,8 +108,8 @@ async fn accepts(id: usize, user: &str, password: &str) -> Result<bool> {
 fn config() -> ConnectionConfig {
     ConnectionConfig {
         client_id: "administrator".to_owned(),
-        connect_timeout: ANSWER_TIMEOUT,
-        request_timeout: ANSWER_TIMEOUT,
+        connect_timeout: RESPONSE_TIMEOUT,
+        request_timeout: RESPONSE_TIMEOUT,
         max_response_bytes: 16 << 20,
     }
 }

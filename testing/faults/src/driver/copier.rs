@@ -11,14 +11,14 @@ use client::{
 };
 use tokio_util::sync::CancellationToken;
 
-use super::{PAUSE, POLL, line, overwriter, trouble};
+use super::{PAUSE, POLL, line, log_error, overwriter};
 use crate::cluster::TOPIC;
 use crate::copies::{COPIERS, COPIES, COPIES_PARTITIONS, Copied, PARTS, Range, Ranges};
 use crate::history::Value;
 use crate::load::DELIVERY_TIMEOUT_MS;
 
 /// One in this many transactions is aborted.
-const ABORTED_OF: u64 = 4;
+const ABORT_EVERY: u64 = 4;
 const TRANSACTION_TIMEOUT_MS: u32 = 30_000;
 
 struct Copier<'a> {
@@ -47,7 +47,7 @@ pub(super) async fn run(client: &Client, name: &str, stop: CancellationToken) ->
         match copier.consumer.poll(POLL).await {
             Ok(records) if records.is_empty() => continue,
             Ok(records) => copier.copy(number, &records).await,
-            Err(error) => trouble(&error),
+            Err(error) => log_error(&error),
         }
         number += 1;
         stop.run_until_cancelled(tokio::time::sleep(PAUSE)).await;
@@ -65,21 +65,21 @@ async fn new_producer(client: &Client, name: &str) -> TransactionalProducer {
         let mut transactions = TransactionConfig::new(name);
         transactions.transaction_timeout_ms = TRANSACTION_TIMEOUT_MS;
         let producer = TransactionalProducer::new(client, config, transactions);
-        match again(|| producer.init_transactions()).await {
+        match retry(|| producer.init_transactions()).await {
             Ok(()) => return producer,
-            Err(error) => trouble(&error),
+            Err(error) => log_error(&error),
         }
         tokio::time::sleep(PAUSE).await;
     }
 }
 
 /// Retries the call while its error is retriable.
-async fn again<F: Future<Output = Result<(), TransactionError>>>(
+async fn retry<F: Future<Output = Result<(), TransactionError>>>(
     call: impl Fn() -> F,
 ) -> Result<(), TransactionError> {
     loop {
         match call().await {
-            Err(error) if error.is_retriable() => trouble(&error),
+            Err(error) if error.is_retriable() => log_error(&error),
             result => return result,
         }
     }
@@ -89,25 +89,25 @@ impl Copier<'_> {
     /// Copies one poll's records, leaving the consumer at the group's committed offsets.
     async fn copy(&mut self, number: u64, records: &[ConsumerRecord]) {
         let ranges = ranges(records);
-        let aborts = number % ABORTED_OF == ABORTED_OF - 1;
+        let aborts = number % ABORT_EVERY == ABORT_EVERY - 1;
         let written = match self.write(number, &ranges).await {
             Ok(()) if aborts => self.producer.flush().await,
             Ok(()) => {
                 line(&[&"X", &number, &"asked", &ranges]);
-                again(|| self.producer.commit_transaction()).await
+                retry(|| self.producer.commit_transaction()).await
             }
             Err(error) => Err(error),
         };
         match written {
             Ok(()) if !aborts => return line(&[&"X", &number, &"committed", &ranges]),
             Ok(()) => {}
-            Err(error) => trouble(&error),
+            Err(error) => log_error(&error),
         }
-        match again(|| self.producer.abort_transaction()).await {
+        match retry(|| self.producer.abort_transaction()).await {
             Ok(()) => line(&[&"X", &number, &"aborted", &ranges]),
             Err(error) => {
                 // If the commit was requested, its outcome is unknown.
-                trouble(&error);
+                log_error(&error);
                 self.producer.close().await.ok();
                 self.producer = new_producer(self.client, self.name).await;
             }
@@ -119,7 +119,7 @@ impl Copier<'_> {
     }
 
     async fn write(&self, number: u64, ranges: &Ranges) -> Result<(), TransactionError> {
-        again(|| self.producer.begin_transaction()).await?;
+        retry(|| self.producer.begin_transaction()).await?;
         for part in 0..PARTS {
             let transaction = Value { producer: self.name.to_owned(), number };
             let copy = Copied { transaction, part, ranges: ranges.clone() };
@@ -138,11 +138,11 @@ impl Copier<'_> {
             .collect();
         match self.consumer.group_metadata() {
             Ok(group) => {
-                again(|| self.producer.send_offsets_to_transaction(&offsets, &group)).await
+                retry(|| self.producer.send_offsets_to_transaction(&offsets, &group)).await
             }
             Err(error) => {
                 // Its partitions may be another member's: this transaction must not be committed.
-                trouble(&error);
+                log_error(&error);
                 let unknown = client::ClientError::Incomplete("the group's offsets");
                 Err(TransactionError::Abortable(unknown.into()))
             }

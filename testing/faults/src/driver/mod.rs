@@ -1,11 +1,11 @@
 //! Workloads built on the `client` crate. Each runs as a harness subprocess in the clients'
 //! namespace.
 
+mod acls;
+mod acls_check;
 mod copier;
 mod overwriter;
 mod readers;
-mod rights;
-mod rights_check;
 
 use std::fmt::{Display, Write};
 use std::io::Read;
@@ -25,7 +25,7 @@ const PAUSE: Duration = Duration::from_millis(250);
 
 /// Lines are described in [`crate::history`].
 #[derive(Debug, Clone, Copy, ValueEnum)]
-pub(crate) enum Part {
+pub(crate) enum Role {
     /// Copies the load in transactions, until standard input ends
     Copy,
     /// Writes to the compacted topic without transactions, until standard input ends
@@ -40,7 +40,7 @@ pub(crate) enum Part {
     Grant,
 }
 
-impl Part {
+impl Role {
     /// Returns the command-line argument for this part.
     pub(crate) fn argument(self) -> String {
         self.to_possible_value().map_or_else(String::new, |value| value.get_name().to_owned())
@@ -48,7 +48,7 @@ impl Part {
 }
 
 /// Runs one part.
-pub(crate) fn run(part: Part, name: &str, bootstrap: &str) -> Result<()> {
+pub(crate) fn run(part: Role, name: &str, bootstrap: &str) -> Result<()> {
     // The harness reads stderr if a client exits unexpectedly.
     tracing_subscriber::fmt().with_writer(std::io::stderr).with_ansi(false).init();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
@@ -59,12 +59,12 @@ pub(crate) fn run(part: Part, name: &str, bootstrap: &str) -> Result<()> {
         config.retry_timeout_ms = DELIVERY_TIMEOUT_MS;
         let client = Client::new(config);
         match part {
-            Part::Copy => copier::run(&client, name, end_of_input()).await,
-            Part::Overwrite => overwriter::run(&client, name, end_of_input()).await,
-            Part::Follow => readers::follow(&client, true, end_of_input()).await,
-            Part::FollowUncommitted => readers::follow(&client, false, end_of_input()).await,
-            Part::Grant => rights::run(&client, end_of_input()).await,
-            Part::Read => readers::read(&client).await,
+            Role::Copy => copier::run(&client, name, end_of_input()).await,
+            Role::Overwrite => overwriter::run(&client, name, end_of_input()).await,
+            Role::Follow => readers::follow(&client, true, end_of_input()).await,
+            Role::FollowUncommitted => readers::follow(&client, false, end_of_input()).await,
+            Role::Grant => acls::run(&client, end_of_input()).await,
+            Role::Read => readers::read(&client).await,
         }
     })
 }
@@ -94,6 +94,6 @@ fn line(fields: &[&dyn Display]) {
 }
 
 /// Records a non-fatal error.
-fn trouble(error: &dyn Display) {
+fn log_error(error: &dyn Display) {
     line(&[&"N", &error.to_string().replace(['\t', '\n'], " ")]);
 }

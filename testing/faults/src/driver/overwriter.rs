@@ -5,7 +5,7 @@ use anyhow::Result;
 use client::{Client, Producer, ProducerConfig, ProducerRecord};
 use tokio_util::sync::CancellationToken;
 
-use super::{PAUSE, line, trouble};
+use super::{PAUSE, line, log_error};
 use crate::copies::{LATEST, Ranges, overwritten};
 use crate::load::DELIVERY_TIMEOUT_MS;
 
@@ -31,7 +31,7 @@ pub(super) async fn run(client: &Client, name: &str, stop: CancellationToken) ->
         line(&[&"X", &number, &"asked", &nothing]);
         match write(&producer, name, number).await {
             Ok(()) => line(&[&"X", &number, &"committed", &nothing]),
-            Err(error) => trouble(&error),
+            Err(error) => log_error(&error),
         }
         number += 1;
         stop.run_until_cancelled(tokio::time::sleep(PAUSE)).await;

@@ -10,7 +10,7 @@ use client::{
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::{POLL, line, trouble};
+use super::{POLL, line, log_error};
 use crate::cluster::{PARTITIONS, TOPIC};
 use crate::copies::{COPIERS, COPIES, COPIES_PARTITIONS, LATEST};
 use crate::load::READ_IDLE;
@@ -47,10 +47,10 @@ pub(super) async fn follow(
         match consumer.poll(POLL).await {
             Ok(records) => {
                 for record in &records {
-                    tell(record)?;
+                    log_record(record)?;
                 }
             }
-            Err(error) => trouble(&error),
+            Err(error) => log_error(&error),
         }
     }
     line(&[&"E"]);
@@ -73,7 +73,7 @@ pub(super) async fn read(client: &Client) -> Result<()> {
             bail!("nothing more came for {READ_IDLE:?}, but these have more records: {open:?}");
         }
         for record in &records {
-            if !tell(record)? && record.value.as_deref() == Some(value.as_bytes()) {
+            if !log_record(record)? && record.value.as_deref() == Some(value.as_bytes()) {
                 open.remove(&record.topic_partition());
             }
         }
@@ -98,7 +98,7 @@ async fn write_last(client: &Client, value: &str) -> Result<()> {
 }
 
 /// Logs a record. Returns `false` for a sentinel.
-fn tell(record: &ConsumerRecord) -> Result<bool> {
+fn log_record(record: &ConsumerRecord) -> Result<bool> {
     let key = record.key.as_deref().map(str::from_utf8).transpose()?;
     if key == Some(LAST) {
         return Ok(false);

@@ -6,7 +6,7 @@ use std::process::Command;
 use anyhow::{Context, Result};
 
 use crate::cluster::Cluster;
-use crate::driver::Part;
+use crate::driver::Role;
 use crate::tool;
 
 const PYTHON_DRIVER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/drivers/load.py");
@@ -21,9 +21,9 @@ pub(crate) struct Drivers {
 }
 
 impl Drivers {
-    /// Compiles the Java driver into `folder`; `python` has confluent-kafka.
-    pub(crate) fn new(python: &Path, kafka_class_path: &str, folder: &Path) -> Result<Self> {
-        let classes = folder.join("classes");
+    /// Compiles the Java driver into `dir`; `python` has confluent-kafka.
+    pub(crate) fn new(python: &Path, kafka_class_path: &str, dir: &Path) -> Result<Self> {
+        let classes = dir.join("classes");
         tool::run_command(
             Command::new("javac")
                 .args(["-cp", kafka_class_path, "-d"])
@@ -57,7 +57,7 @@ impl Drivers {
     }
 
     /// Returns the command for a workload client built into the harness.
-    pub(super) fn own(&self, cluster: &Cluster, part: Part, name: &str) -> Result<Command> {
+    pub(super) fn own(&self, cluster: &Cluster, part: Role, name: &str) -> Result<Command> {
         let mut command = cluster.network.in_clients();
         command.arg(std::env::current_exe()?).arg("drive").arg(part.argument());
         command.args([name, &cluster.bootstrap()]);

@@ -1,9 +1,9 @@
 //! Workload client processes. librdkafka and Java use plain produce and consume; our client uses
 //! transactions.
 
+mod acls;
 mod drivers;
 mod process;
-mod rights;
 mod settings;
 
 use std::path::{Path, PathBuf};
@@ -14,12 +14,12 @@ use anyhow::{Result, bail};
 use crate::check;
 use crate::cluster::{Cluster, GROUP, PARTITIONS, TOPIC};
 use crate::copies::COPIER_NAMES;
-use crate::driver::Part;
+use crate::driver::Role;
 use crate::history::{Client, Event, History, TransactionEnd};
 
 pub(crate) use drivers::Drivers;
 use process::Process;
-pub(crate) use settings::{Care, DELIVERY_TIMEOUT_MS, REQUEST_TIMEOUT_MS, quoted};
+pub(crate) use settings::{DELIVERY_TIMEOUT_MS, Guarantees, REQUEST_TIMEOUT_MS, quoted};
 use settings::{
     PER_SECOND, java_consumes, java_produces, librdkafka_consumes, librdkafka_produces,
 };
@@ -34,7 +34,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 #[derive(Debug)]
 pub(crate) struct Load {
     drivers: Drivers,
-    folder: PathBuf,
+    dir: PathBuf,
     producers: Vec<Process>,
     consumers: Vec<Process>,
     copiers: Vec<Process>,
@@ -49,12 +49,12 @@ impl Load {
     pub(crate) fn start(
         cluster: &Cluster,
         drivers: &Drivers,
-        folder: &Path,
-        care: Care,
+        dir: &Path,
+        guarantees: Guarantees,
     ) -> Result<Self> {
         let mut load = Self {
             drivers: drivers.clone(),
-            folder: folder.to_owned(),
+            dir: dir.to_owned(),
             producers: Vec::new(),
             consumers: Vec::new(),
             copiers: Vec::new(),
@@ -67,36 +67,40 @@ impl Load {
         for (name, settings) in [("librdkafka", librdkafka_produces()), ("java", java_produces())] {
             let mut command = load.drivers.named(cluster, name);
             command.args(["produce", name, &all, TOPIC, &count, &rate]);
-            command.args(settings).args(care.settings());
-            load.producers.push(Process::start(name, command, folder)?);
+            command.args(settings).args(guarantees.settings());
+            load.producers.push(Process::start(name, command, dir)?);
         }
         for (name, settings) in [("librdkafka", librdkafka_consumes()), ("java", java_consumes())] {
             let mut command = load.drivers.named(cluster, name);
             let name = format!("{name}-reader");
             command.args(["consume", &name, &all, TOPIC, GROUP]).args(settings);
-            load.consumers.push(Process::start(&name, command, folder)?);
+            load.consumers.push(Process::start(&name, command, dir)?);
         }
-        if care == Care::TransactionsLater {
+        if guarantees == Guarantees::TransactionsLater {
             let name = "overwriter";
-            let command = load.drivers.own(cluster, Part::Overwrite, name)?;
-            load.overwriters.push(Process::start(name, command, folder)?);
+            let command = load.drivers.own(cluster, Role::Overwrite, name)?;
+            load.overwriters.push(Process::start(name, command, dir)?);
         }
-        load.start_transactions(cluster, care)?;
+        load.start_transactions(cluster, guarantees)?;
         Ok(load)
     }
 
-    /// Starts the transactional clients, if `care` has any, and waits for all clients to make
+    /// Starts the transactional clients, if `guarantees` has any, and waits for all clients to make
     /// progress.
-    pub(crate) fn start_transactions(&mut self, cluster: &Cluster, care: Care) -> Result<()> {
-        let Some(follower) = care.follower() else { return self.wait_until_all_work() };
+    pub(crate) fn start_transactions(
+        &mut self,
+        cluster: &Cluster,
+        guarantees: Guarantees,
+    ) -> Result<()> {
+        let Some(follower) = guarantees.follower() else { return self.wait_for_progress() };
         for name in COPIER_NAMES {
-            let command = self.drivers.own(cluster, Part::Copy, name)?;
-            self.copiers.push(Process::start(name, command, &self.folder)?);
+            let command = self.drivers.own(cluster, Role::Copy, name)?;
+            self.copiers.push(Process::start(name, command, &self.dir)?);
         }
         let name = "follower";
         let command = self.drivers.own(cluster, follower, name)?;
-        self.followers.push(Process::start(name, command, &self.folder)?);
-        self.wait_until_all_work()
+        self.followers.push(Process::start(name, command, &self.dir)?);
+        self.wait_for_progress()
     }
 
     fn processes(&mut self) -> impl Iterator<Item = &mut Process> {
@@ -105,7 +109,7 @@ impl Load {
         of_load.chain(&mut self.copiers).chain(&mut self.overwriters).chain(&mut self.followers)
     }
 
-    fn wait_until_all_work(&mut self) -> Result<()> {
+    fn wait_for_progress(&mut self) -> Result<()> {
         let end = Instant::now() + FIRST_TIMEOUT;
         loop {
             let history = self.history()?;
@@ -161,7 +165,7 @@ impl Load {
         let mut history = self.history()?;
         let mut command = self.drivers.python(cluster);
         command.args(["read", "last-reader", &cluster.bootstrap(), TOPIC, GROUP]);
-        let last_reader = Process::start("last-reader", command, &self.folder)?;
+        let last_reader = Process::start("last-reader", command, &self.dir)?;
         if !(self.copiers.is_empty() && self.overwriters.is_empty()) {
             history.last_copies = self.read_copies(cluster)?;
         }
@@ -181,8 +185,8 @@ impl Load {
     /// Reads all that copiers and overwriters have written so far.
     pub(crate) fn read_copies(&self, cluster: &Cluster) -> Result<Client> {
         let name = "last-follower";
-        let command = self.drivers.own(cluster, Part::Read, name)?;
-        Process::start(name, command, &self.folder)?.read_to_end()
+        let command = self.drivers.own(cluster, Role::Read, name)?;
+        Process::start(name, command, &self.dir)?.read_to_end()
     }
 
     fn is_behind(&self) -> Result<bool> {

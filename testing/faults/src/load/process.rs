@@ -18,28 +18,28 @@ const END_TIMEOUT: Duration = Duration::from_millis(DELIVERY_TIMEOUT_MS as u64 +
 pub(super) struct Process {
     pub(super) name: String,
     child: Child,
-    folder: PathBuf,
+    dir: PathBuf,
 }
 
 impl Process {
-    pub(super) fn start(name: &str, mut command: Command, folder: &Path) -> Result<Self> {
+    pub(super) fn start(name: &str, mut command: Command, dir: &Path) -> Result<Self> {
         let child = command
             .stdin(Stdio::piped())
-            .stdout(File::create(folder.join(format!("{name}.lines")))?)
-            .stderr(File::create(folder.join(format!("{name}.errors")))?)
+            .stdout(File::create(dir.join(format!("{name}.lines")))?)
+            .stderr(File::create(dir.join(format!("{name}.errors")))?)
             .spawn()
             .with_context(|| format!("cannot start {command:?}"))?;
-        Ok(Self { name: name.to_owned(), child, folder: folder.to_owned() })
+        Ok(Self { name: name.to_owned(), child, dir: dir.to_owned() })
     }
 
     pub(super) fn client(&self) -> Result<Client> {
-        let text = std::fs::read_to_string(self.folder.join(format!("{}.lines", self.name)))?;
+        let text = std::fs::read_to_string(self.dir.join(format!("{}.lines", self.name)))?;
         Client::parse(&self.name, &text)
     }
 
     /// Returns the tail of its stderr.
     pub(super) fn errors(&self) -> String {
-        let path = self.folder.join(format!("{}.errors", self.name));
+        let path = self.dir.join(format!("{}.errors", self.name));
         let text = std::fs::read_to_string(path).unwrap_or_default();
         let lines: Vec<&str> = text.lines().collect();
         lines[lines.len().saturating_sub(5)..].join("\n")

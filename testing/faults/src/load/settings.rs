@@ -1,6 +1,6 @@
 //! Client settings, quoted in the report.
 
-use crate::driver::Part;
+use crate::driver::Role;
 
 /// Records per second per producer.
 pub(super) const PER_SECOND: u32 = 100;
@@ -12,7 +12,7 @@ const SESSION_TIMEOUT_MS: u32 = 6_000;
 
 /// The clients' delivery guarantees.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Care {
+pub(crate) enum Guarantees {
     /// acks=all, idempotence, and transactions with `read_committed`.
     Full,
     /// Like `Full`, but defers transactions because the earlier release lacks them.
@@ -25,7 +25,7 @@ pub(crate) enum Care {
     NotIdempotent,
 }
 
-impl Care {
+impl Guarantees {
     pub(super) fn settings(self) -> [String; 2] {
         let (acks, idempotence) = match self {
             Self::Full | Self::TransactionsLater | Self::ReadUncommitted => ("all", true),
@@ -36,10 +36,10 @@ impl Care {
     }
 
     /// Returns the reader of transactional output, if there is any.
-    pub(super) fn follower(self) -> Option<Part> {
+    pub(super) fn follower(self) -> Option<Role> {
         match self {
-            Self::Full => Some(Part::Follow),
-            Self::ReadUncommitted => Some(Part::FollowUncommitted),
+            Self::Full => Some(Role::Follow),
+            Self::ReadUncommitted => Some(Role::FollowUncommitted),
             Self::TransactionsLater | Self::OneAck | Self::NotIdempotent => None,
         }
     }

@@ -8,7 +8,7 @@ use crate::run::Run;
 const HOUR: i64 = 3600;
 
 pub(super) const ALL: &[Scenario] = &[Scenario {
-    own_clock: true,
+    has_fake_clock: true,
     ..Scenario::new(
         "clock-jump",
         jump,
@@ -18,7 +18,7 @@ pub(super) const ALL: &[Scenario] = &[Scenario {
 }];
 
 fn jump(run: &mut Run) -> Result<()> {
-    let leader = run.a_leader()?;
+    let leader = run.random_leader()?;
     for seconds in [HOUR, -HOUR] {
         run.cluster.brokers[leader].move_clock(seconds)?;
         run.load_for(5)?;

@@ -16,7 +16,7 @@ use crate::run::Run;
 const WORK: &str = "compacting";
 /// Maximum wait for a compaction to start.
 const TIMEOUT: Duration = Duration::from_secs(60);
-const LOOK_INTERVAL: Duration = Duration::from_micros(200);
+const POLL_INTERVAL: Duration = Duration::from_micros(200);
 /// Time a process may keep running after SIGSTOP.
 const STOP_TIME: Duration = Duration::from_millis(2);
 /// Maximum delay between detecting a compaction and interrupting it.
@@ -45,7 +45,7 @@ fn kill(run: &mut Run) -> Result<()> {
         run.cluster.brokers[leader].kill()?;
         run.load_for(3)?;
         run.cluster.start(leader)?;
-        run.cluster.wait_until_whole()?;
+        run.cluster.wait_until_in_sync()?;
     }
     Ok(())
 }
@@ -91,7 +91,7 @@ fn wait_for(path: &Path, end: Instant) -> bool {
         if Instant::now() > end {
             return false;
         }
-        std::thread::sleep(LOOK_INTERVAL);
+        std::thread::sleep(POLL_INTERVAL);
     }
     true
 }

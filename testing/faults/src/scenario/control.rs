@@ -8,7 +8,7 @@ use anyhow::Result;
 use super::Scenario;
 use crate::check::Rule;
 use crate::cluster::TOPIC;
-use crate::load::Care;
+use crate::load::Guarantees;
 use crate::run::Run;
 
 /// Bytes truncated from each log.
@@ -20,26 +20,26 @@ pub(super) const ALL: &[Scenario] = &[
         truncated,
         "All brokers are killed, and the end of every log is cut off behind their back: acknowledged records are lost.",
     )
-    .that_breaks(Rule::Lost, Care::Full),
+    .expect_violation(Rule::Lost, Guarantees::Full),
     Scenario::new(
         "control-not-idempotent",
         not_idempotent,
         "Producers without idempotence send again what a paused leader has received already: records are duplicated.",
     )
-    .that_breaks(Rule::Duplicated, Care::NotIdempotent),
+    .expect_violation(Rule::Duplicated, Guarantees::NotIdempotent),
     Scenario::new(
         "control-read-uncommitted",
         |run| run.load_for(3),
         "A reader of what is written in transactions does not ask for committed ones alone: it reads aborted ones.",
     )
-    .that_breaks(Rule::AbortedRead, Care::ReadUncommitted),
+    .expect_violation(Rule::AbortedRead, Guarantees::ReadUncommitted),
     Scenario::new(
         "control-one-ack",
         one_ack,
         "Producers with acks=1 write to a leader that the other brokers have replaced: acknowledged records are lost.",
     )
-    .of_brokers(3)
-    .that_breaks(Rule::Lost, Care::OneAck),
+    .with_min_brokers(3)
+    .expect_violation(Rule::Lost, Guarantees::OneAck),
 ];
 
 fn truncated(run: &mut Run) -> Result<()> {
@@ -54,12 +54,12 @@ fn truncated(run: &mut Run) -> Result<()> {
 }
 
 fn cut_logs(data: &Path) -> Result<()> {
-    for folder in fs::read_dir(data)? {
-        let folder = folder?;
-        if !folder.file_name().to_string_lossy().starts_with(&format!("{TOPIC}-")) {
+    for dir in fs::read_dir(data)? {
+        let dir = dir?;
+        if !dir.file_name().to_string_lossy().starts_with(&format!("{TOPIC}-")) {
             continue;
         }
-        for file in fs::read_dir(folder.path())? {
+        for file in fs::read_dir(dir.path())? {
             let path = file?.path();
             if path.extension().is_some_and(|extension| extension == "log") {
                 let file = fs::File::options().write(true).open(&path)?;
@@ -72,7 +72,7 @@ fn cut_logs(data: &Path) -> Result<()> {
 
 fn not_idempotent(run: &mut Run) -> Result<()> {
     for _ in 0..2 {
-        let leader = run.a_leader()?;
+        let leader = run.random_leader()?;
         run.cluster.brokers[leader].pause()?;
         run.load_for(8)?;
         run.cluster.brokers[leader].resume()?;
@@ -82,7 +82,7 @@ fn not_idempotent(run: &mut Run) -> Result<()> {
 }
 
 fn one_ack(run: &mut Run) -> Result<()> {
-    let leader = run.a_leader()?;
+    let leader = run.random_leader()?;
     let others = run.others(&[leader]);
     run.cluster.network.cut(leader, &others, &others)?;
     run.load_for(20)?;

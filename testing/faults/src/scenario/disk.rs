@@ -38,18 +38,18 @@ pub(super) const ALL: &[Scenario] = &[
         "A leader is killed and restarts with an empty disk. It replicates all data from the \
          other brokers.",
     )
-    .of_brokers(3),
+    .with_min_brokers(3),
     Scenario::new(
         "stale-disk",
         stale,
         "A leader is killed and restarts with a 5 s old copy of its disk. It catches up before \
          it can lead.",
     )
-    .of_brokers(3),
+    .with_min_brokers(3),
 ];
 
 fn full(run: &mut Run) -> Result<()> {
-    let leader = run.a_leader()?;
+    let leader = run.random_leader()?;
     run.cluster.brokers[leader].disk.fill()?;
     run.load_for(8)?;
     run.cluster.brokers[leader].disk.free()?;
@@ -58,7 +58,7 @@ fn full(run: &mut Run) -> Result<()> {
 }
 
 fn slow(run: &mut Run) -> Result<()> {
-    let leader = run.a_leader()?;
+    let leader = run.random_leader()?;
     let broker = &mut run.cluster.brokers[leader];
     let process = broker.process()?;
     broker.disk.slow_down(process, SLOW_OPERATIONS)?;
@@ -68,10 +68,10 @@ fn slow(run: &mut Run) -> Result<()> {
 }
 
 fn failing(run: &mut Run) -> Result<()> {
-    let leader = run.a_leader()?;
+    let leader = run.random_leader()?;
     run.cluster.brokers[leader].disk.fail()?;
     run.load_for(8)?;
-    run.note_ended()?;
+    run.record_exits()?;
     run.cluster.brokers[leader].kill()?;
     run.cluster.brokers[leader].disk.repair()?;
     run.cluster.start(leader)?;
@@ -79,7 +79,7 @@ fn failing(run: &mut Run) -> Result<()> {
 }
 
 fn lost(run: &mut Run) -> Result<()> {
-    let leader = run.a_leader()?;
+    let leader = run.random_leader()?;
     run.cluster.brokers[leader].kill()?;
     run.cluster.brokers[leader].disk.erase()?;
     run.load_for(2)?;
@@ -88,7 +88,7 @@ fn lost(run: &mut Run) -> Result<()> {
 }
 
 fn stale(run: &mut Run) -> Result<()> {
-    let leader = run.a_leader()?;
+    let leader = run.random_leader()?;
     // Pause the broker for a consistent snapshot.
     run.cluster.brokers[leader].pause()?;
     let copied = run.cluster.brokers[leader].disk.copy();

@@ -17,7 +17,7 @@ pub(super) const ALL: &[Scenario] = &[
     .in_short_set(),
     Scenario::new(
         "kill-all",
-        everyone,
+        all_brokers,
         "All brokers are killed and restarted after 3 s. Clients wait until a majority is back. \
          Acknowledged records are on disk.",
     )
@@ -47,7 +47,7 @@ pub(super) const ALL: &[Scenario] = &[
         "The active controller is killed twice and restarted after 5 s. Another voter takes \
          over. Partitions led by other brokers stay available.",
     )
-    .of_brokers(3),
+    .with_min_brokers(3),
     Scenario::new(
         "kill-granting",
         granting,
@@ -56,7 +56,7 @@ pub(super) const ALL: &[Scenario] = &[
          broker describes exactly what was acknowledged, accepts each user's last password, and \
          rejects the one that was replaced or removed.",
     )
-    .of_brokers(3)
+    .with_min_brokers(3)
     .with_logins(),
     Scenario::new(
         "successive-leaders",
@@ -64,25 +64,25 @@ pub(super) const ALL: &[Scenario] = &[
         "Four successive leaders of a partition are killed, each once all replicas are in sync. \
          Clients pause once per failover.",
     )
-    .of_brokers(3),
+    .with_min_brokers(3),
     Scenario::new(
         "quorum-loss",
         quorum,
         "A majority of brokers is down for 10 s. No write is acknowledged until they return. \
          Recovery is automatic.",
     )
-    .of_brokers(3),
+    .with_min_brokers(3),
 ];
 
 fn leader(run: &mut Run) -> Result<()> {
     for _ in 0..2 {
-        let leader = run.a_leader()?;
+        let leader = run.random_leader()?;
         kill_for(run, &[leader], 5)?;
     }
     Ok(())
 }
 
-fn everyone(run: &mut Run) -> Result<()> {
+fn all_brokers(run: &mut Run) -> Result<()> {
     let all: Vec<usize> = (0..run.cluster.size()).collect();
     kill_for(run, &all, 3)
 }
@@ -118,18 +118,18 @@ fn controller(run: &mut Run) -> Result<()> {
 }
 
 fn granting(run: &mut Run) -> Result<()> {
-    run.start_rights()?;
+    run.start_acl_workload()?;
     run.load_for(3)?;
     let controller = run.cluster.controller()?;
     kill_for(run, &[controller], 5)?;
     let controller = run.cluster.controller()?;
     kill_for(run, &[(controller + 1) % run.cluster.size()], 3)?;
-    everyone(run)?;
-    run.cluster.wait_until_whole()?;
+    all_brokers(run)?;
+    run.cluster.wait_until_in_sync()?;
     let controller = run.cluster.controller()?;
     kill_for(run, &[controller], 5)?;
-    run.cluster.wait_until_whole()?;
-    run.check_rights();
+    run.cluster.wait_until_in_sync()?;
+    run.check_acl_workload();
     Ok(())
 }
 
@@ -137,13 +137,13 @@ fn successive(run: &mut Run) -> Result<()> {
     for _ in 0..4 {
         let leader = run.cluster.leader(0)?;
         kill_for(run, &[leader], 3)?;
-        run.cluster.wait_until_whole()?;
+        run.cluster.wait_until_in_sync()?;
     }
     Ok(())
 }
 
 fn quorum(run: &mut Run) -> Result<()> {
-    let dead = run.some_brokers(run.cluster.size() / 2 + 1);
+    let dead = run.random_brokers(run.cluster.size() / 2 + 1);
     kill_for(run, &dead, 10)
 }
 

@@ -3,7 +3,7 @@
 use anyhow::Result;
 
 use super::Scenario;
-use crate::network::BadWire;
+use crate::network::LinkImpairment;
 use crate::run::Run;
 
 pub(super) const ALL: &[Scenario] = &[
@@ -22,7 +22,7 @@ pub(super) const ALL: &[Scenario] = &[
 ];
 
 fn lossy(run: &mut Run) -> Result<()> {
-    let wire = BadWire { delay_ms: 20, jitter_ms: 40, loss_percent: 5 };
+    let wire = LinkImpairment { delay_ms: 20, jitter_ms: 40, loss_percent: 5 };
     for id in 0..run.cluster.size() {
         let seed = run.random.u64(..);
         run.cluster.network.degrade(id, wire, seed)?;
@@ -33,9 +33,9 @@ fn lossy(run: &mut Run) -> Result<()> {
 }
 
 fn slow(run: &mut Run) -> Result<()> {
-    let leader = run.a_leader()?;
+    let leader = run.random_leader()?;
     let seed = run.random.u64(..);
-    let wire = BadWire { delay_ms: 200, jitter_ms: 0, loss_percent: 0 };
+    let wire = LinkImpairment { delay_ms: 200, jitter_ms: 0, loss_percent: 0 };
     run.cluster.network.degrade(leader, wire, seed)?;
     run.load_for(15)?;
     run.cluster.network.heal()?;

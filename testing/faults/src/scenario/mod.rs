@@ -16,7 +16,7 @@ use anyhow::Result;
 
 use crate::check::Rule;
 use crate::disk::Kind;
-use crate::load::Care;
+use crate::load::Guarantees;
 use crate::run::Run;
 
 /// A fault, its cluster requirements and its expected effect.
@@ -24,46 +24,50 @@ use crate::run::Run;
 pub(crate) struct Scenario {
     pub(crate) name: &'static str,
     /// Description of the fault and its user-visible effect, for the report.
-    pub(crate) story: &'static str,
-    pub(crate) least_brokers: usize,
+    pub(crate) description: &'static str,
+    pub(crate) min_brokers: usize,
     pub(crate) disk: Kind,
     /// Whether brokers have adjustable wall clocks.
-    pub(crate) own_clock: bool,
+    pub(crate) has_fake_clock: bool,
     /// Whether brokers have an authorizer and an authenticated listener.
     pub(crate) logins: bool,
     /// Whether the cluster begins with an earlier release.
     pub(crate) upgrades: bool,
-    pub(crate) care: Care,
+    pub(crate) guarantees: Guarantees,
     /// Part of the short set.
     pub(crate) short: bool,
     /// Whether a write that exhausts its retries fails the run.
-    pub(crate) fails_no_write: bool,
+    pub(crate) forbids_failed_writes: bool,
     /// The violation expected of a negative control.
-    pub(crate) breaks: Option<Rule>,
+    pub(crate) expected_violation: Option<Rule>,
     pub(crate) act: fn(&mut Run) -> Result<()>,
 }
 
 impl Scenario {
     /// Creates a scenario with default settings, for any cluster size.
-    const fn new(name: &'static str, act: fn(&mut Run) -> Result<()>, story: &'static str) -> Self {
+    const fn new(
+        name: &'static str,
+        act: fn(&mut Run) -> Result<()>,
+        description: &'static str,
+    ) -> Self {
         Self {
             name,
-            story,
-            least_brokers: 1,
-            disk: Kind::Folder,
-            own_clock: false,
+            description,
+            min_brokers: 1,
+            disk: Kind::Directory,
+            has_fake_clock: false,
             logins: false,
             upgrades: false,
-            care: Care::Full,
+            guarantees: Guarantees::Full,
             short: false,
-            fails_no_write: false,
-            breaks: None,
+            forbids_failed_writes: false,
+            expected_violation: None,
             act,
         }
     }
 
-    const fn of_brokers(self, least_brokers: usize) -> Self {
-        Self { least_brokers, ..self }
+    const fn with_min_brokers(self, min_brokers: usize) -> Self {
+        Self { min_brokers, ..self }
     }
 
     const fn on(self, disk: Kind) -> Self {
@@ -78,12 +82,12 @@ impl Scenario {
         Self { short: true, ..self }
     }
 
-    const fn that_fails_no_write(self) -> Self {
-        Self { fails_no_write: true, ..self }
+    const fn without_failed_writes(self) -> Self {
+        Self { forbids_failed_writes: true, ..self }
     }
 
-    const fn that_breaks(self, rule: Rule, care: Care) -> Self {
-        Self { breaks: Some(rule), care, ..self }
+    const fn expect_violation(self, rule: Rule, guarantees: Guarantees) -> Self {
+        Self { expected_violation: Some(rule), guarantees, ..self }
     }
 }
 
@@ -113,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_unique_and_stories_are_sentences() {
+    fn names_are_unique_and_descriptions_are_sentences() {
         let mut names: Vec<&str> =
             all().iter().chain(&controls()).map(|scenario| scenario.name).collect();
         let count = names.len();
@@ -121,13 +125,13 @@ mod tests {
         names.dedup();
         assert_eq!(names.len(), count);
         for scenario in all().iter().chain(&controls()) {
-            assert!(scenario.story.ends_with('.'), "{}", scenario.name);
+            assert!(scenario.description.ends_with('.'), "{}", scenario.name);
         }
     }
 
     #[test]
     fn only_controls_expect_a_violation() {
-        assert!(all().iter().all(|scenario| scenario.breaks.is_none()));
-        assert!(controls().iter().all(|scenario| scenario.breaks.is_some()));
+        assert!(all().iter().all(|scenario| scenario.expected_violation.is_none()));
+        assert!(controls().iter().all(|scenario| scenario.expected_violation.is_some()));
     }
 }

@@ -20,83 +20,83 @@ pub(super) const ALL: &[Scenario] = &[
         "A partition leader is disconnected from other brokers, but not from clients, for 12 s. \
          It acknowledges nothing, and clients move to the new leader.",
     )
-    .of_brokers(3)
+    .with_min_brokers(3)
     .in_short_set(),
     Scenario::new(
         "deaf-leader",
-        deaf,
+        drop_inbound,
         "Traffic from other brokers to a partition leader is dropped for 12 s. The effect is \
          that of an isolated leader.",
     )
-    .of_brokers(3),
+    .with_min_brokers(3),
     Scenario::new(
         "mute-leader",
-        mute,
+        drop_outbound,
         "Traffic from a partition leader to other brokers is dropped for 12 s. The effect is \
          that of an isolated leader.",
     )
-    .of_brokers(3),
+    .with_min_brokers(3),
     Scenario::new(
         "minority",
         minority,
         "A minority that includes a partition leader is isolated for 12 s. Only the majority \
          acknowledges writes.",
     )
-    .of_brokers(3),
+    .with_min_brokers(3),
     Scenario::new(
         "bridge",
         bridge,
         "The cluster splits for 12 s, and one broker reaches both halves. Brokers that reach a \
          majority continue.",
     )
-    .of_brokers(3),
+    .with_min_brokers(3),
     Scenario::new(
         "majorities-ring",
         ring,
         "For 12 s, each broker reaches only its neighbours in a ring, so each sees a different \
          majority. Leadership may change repeatedly.",
     )
-    .of_brokers(5),
+    .with_min_brokers(5),
 ];
 
 fn unplugged(run: &mut Run) -> Result<()> {
-    let leader = run.a_leader()?;
+    let leader = run.random_leader()?;
     run.cluster.network.unplug(leader)?;
     heal(run)
 }
 
 fn isolated(run: &mut Run) -> Result<()> {
-    let leader = run.a_leader()?;
+    let leader = run.random_leader()?;
     let others = run.others(&[leader]);
     run.cluster.network.cut(leader, &others, &others)?;
     heal(run)
 }
 
-fn deaf(run: &mut Run) -> Result<()> {
-    let leader = run.a_leader()?;
+fn drop_inbound(run: &mut Run) -> Result<()> {
+    let leader = run.random_leader()?;
     run.cluster.network.cut(leader, &run.others(&[leader]), &[])?;
     heal(run)
 }
 
-fn mute(run: &mut Run) -> Result<()> {
-    let leader = run.a_leader()?;
+fn drop_outbound(run: &mut Run) -> Result<()> {
+    let leader = run.random_leader()?;
     run.cluster.network.cut(leader, &[], &run.others(&[leader]))?;
     heal(run)
 }
 
 fn minority(run: &mut Run) -> Result<()> {
-    let mut few = vec![run.a_leader()?];
-    let most = run.others(&few);
-    few.extend(&most[..(run.cluster.size() - 1) / 2 - 1]);
-    let most = run.others(&few);
+    let mut few = vec![run.random_leader()?];
+    let max = run.others(&few);
+    few.extend(&max[..(run.cluster.size() - 1) / 2 - 1]);
+    let max = run.others(&few);
     for id in few {
-        run.cluster.network.cut(id, &most, &most)?;
+        run.cluster.network.cut(id, &max, &max)?;
     }
     heal(run)
 }
 
 fn bridge(run: &mut Run) -> Result<()> {
-    let all = run.some_brokers(run.cluster.size());
+    let all = run.random_brokers(run.cluster.size());
     let half = all.len() / 2;
     let (left, right) = (&all[..half], &all[half + 1..]);
     for &id in left {
@@ -106,7 +106,7 @@ fn bridge(run: &mut Run) -> Result<()> {
 }
 
 fn ring(run: &mut Run) -> Result<()> {
-    let all = run.some_brokers(run.cluster.size());
+    let all = run.random_brokers(run.cluster.size());
     let count = all.len();
     for (at, &id) in all.iter().enumerate() {
         let near = [all[(at + 1) % count], id, all[(at + count - 1) % count]];

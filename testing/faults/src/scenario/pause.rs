@@ -19,12 +19,12 @@ pub(super) const ALL: &[Scenario] = &[
         "The active controller is suspended for 12 s. Another voter takes over, and the old \
          controller steps down when it resumes.",
     )
-    .of_brokers(3),
+    .with_min_brokers(3),
 ];
 
 fn leader(run: &mut Run) -> Result<()> {
     for _ in 0..2 {
-        let leader = run.a_leader()?;
+        let leader = run.random_leader()?;
         pause(run, leader)?;
     }
     Ok(())

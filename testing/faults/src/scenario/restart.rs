@@ -12,7 +12,7 @@ pub(super) const ALL: &[Scenario] = &[Scenario::new(
     "Each broker in turn receives SIGTERM, must exit with status 0 within 30 s, and restarts. \
      Leadership moves first, so no write fails.",
 )
-.that_fails_no_write()
+.without_failed_writes()
 .in_short_set()];
 
 fn rolling(run: &mut Run) -> Result<()> {
@@ -33,7 +33,7 @@ pub(super) fn restart_all(run: &mut Run, program: Option<&Subject>) -> Result<()
             run.cluster.brokers[id].replace_program(program);
         }
         run.cluster.start(id)?;
-        run.cluster.wait_until_whole()?;
+        run.cluster.wait_until_in_sync()?;
         run.load_for(3)?;
     }
     Ok(())

@@ -4,7 +4,7 @@ use anyhow::{Context, Result};
 
 use super::Scenario;
 use super::restart::restart_all;
-use crate::load::Care;
+use crate::load::Guarantees;
 use crate::run::Run;
 
 /// Features that the earlier release lacks.
@@ -12,14 +12,14 @@ const FEATURES: &[&str] = &["group.version=1", "streams.version=1", "transaction
 
 pub(super) const ALL: &[Scenario] = &[Scenario {
     upgrades: true,
-    care: Care::TransactionsLater,
+    guarantees: Guarantees::TransactionsLater,
     ..Scenario::new(
         "upgrade",
         upgrade,
         "Brokers are upgraded, downgraded and upgraded again, one at a time. Features are then \
          finalized and clients start using transactions. No write fails.",
     )
-    .that_fails_no_write()
+    .without_failed_writes()
 }];
 
 fn upgrade(run: &mut Run) -> Result<()> {

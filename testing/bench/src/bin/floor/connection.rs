@@ -26,18 +26,18 @@ pub(crate) fn serve(stream: &TcpStream, floor: &Floor) -> Result<()> {
         let mut request = Vec::with_capacity(length);
         input.by_ref().take(length as u64).read_to_end(&mut request)?;
         ensure!(request.len() == length, "half a request");
-        send(stream, floor.answer(Bytes::from(request))?)?;
+        send(stream, floor.handle(Bytes::from(request))?)?;
     }
     Ok(())
 }
 
 /// A request whose header has been read.
-pub(crate) struct Asked {
+pub(crate) struct RequestContext {
     pub(crate) header: RequestHeader,
     pub(crate) body: Decoder,
 }
 
-impl Asked {
+impl RequestContext {
     pub(crate) fn new(request: Bytes) -> Result<(ApiKey, Self)> {
         let mut body = Decoder::new(request);
         let header = frame::decode_request_header(&mut body)?;
@@ -48,26 +48,26 @@ impl Asked {
     /// Decodes the request and encodes its response.
     pub(crate) fn with<R: Request>(
         mut self,
-        answer: impl FnOnce(R) -> Result<R::Response>,
+        response: impl FnOnce(R) -> Result<R::Response>,
     ) -> Result<Vec<Segment>> {
         let version = self.header.api_version;
         let request = R::decode(&mut self.body, version)?;
-        self.reply(R::KEY, version, &answer(request)?)
+        self.reply(R::KEY, version, &response(request)?)
     }
 
     pub(crate) fn reply<M: Message>(
         &self,
         key: ApiKey,
         version: i16,
-        answer: &M,
+        response: &M,
     ) -> Result<Vec<Segment>> {
-        Ok(frame::encode_response(key, version, self.header.correlation_id, answer)?)
+        Ok(frame::encode_response(key, version, self.header.correlation_id, response)?)
     }
 }
 
-fn send(mut stream: &TcpStream, answer: Vec<Segment>) -> Result<()> {
-    let last = answer.len().saturating_sub(1);
-    for (number, segment) in answer.into_iter().enumerate() {
+fn send(mut stream: &TcpStream, response: Vec<Segment>) -> Result<()> {
+    let last = response.len().saturating_sub(1);
+    for (number, segment) in response.into_iter().enumerate() {
         match segment {
             Segment::File(slice) => send_file(stream, &slice)?,
             Segment::Bytes(bytes) if number == last => stream.write_all(&bytes)?,

@@ -9,12 +9,12 @@
 //! |---|---|
 //! | `connection` | request and response I/O, one thread per connection |
 //! | `produce_fetch` | the measured APIs |
-//! | `others` | stubs of the other APIs that Kafka's clients need |
+//! | `metadata_apis` | stubs of the other APIs that Kafka's clients need |
 //! | `log` | a partition |
 
 mod connection;
 mod log;
-mod others;
+mod metadata_apis;
 mod produce_fetch;
 
 use std::collections::BTreeMap;

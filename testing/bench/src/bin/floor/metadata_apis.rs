@@ -18,7 +18,7 @@ use protocol::messages::*;
 use protocol::{ErrorCode, Segment, Str};
 
 use crate::Floor;
-use crate::connection::Asked;
+use crate::connection::RequestContext;
 use crate::log::Log;
 
 /// The only broker.
@@ -37,30 +37,30 @@ const SERVED: [(ApiKey, i16, i16); 8] = [
 ];
 
 impl Floor {
-    pub(crate) fn answer(&self, request: Bytes) -> Result<Vec<Segment>> {
-        let (key, asked) = Asked::new(request)?;
-        let version = asked.header.api_version;
+    pub(crate) fn handle(&self, request: Bytes) -> Result<Vec<Segment>> {
+        let (key, ctx) = RequestContext::new(request)?;
+        let version = ctx.header.api_version;
         let is_served = |(served, min, max): &(ApiKey, i16, i16)| {
             *served == key && (*min..=*max).contains(&version)
         };
         if !SERVED.iter().any(is_served) {
             if key == ApiKey::ApiVersions {
                 // The client retries with a supported version.
-                return asked.reply(key, 0, &versions(ErrorCode::UNSUPPORTED_VERSION));
+                return ctx.reply(key, 0, &versions(ErrorCode::UNSUPPORTED_VERSION));
             }
             bail!("{key:?} {version} is not served");
         }
         match key {
-            ApiKey::Produce => asked.with(|request| self.produce(request)),
-            ApiKey::Fetch => asked.with(|request| self.fetch(request)),
-            ApiKey::ApiVersions => asked.reply(key, version, &versions(ErrorCode::NONE)),
-            ApiKey::Metadata => asked.with(|request| Ok(self.metadata(request))),
-            ApiKey::CreateTopics => asked.with(|request| self.create_topics(request)),
-            ApiKey::ListOffsets => asked.with(|request| Ok(self.list_offsets(request))),
-            ApiKey::InitProducerId => asked.with(|_: InitProducerIdRequest| {
+            ApiKey::Produce => ctx.with(|request| self.produce(request)),
+            ApiKey::Fetch => ctx.with(|request| self.fetch(request)),
+            ApiKey::ApiVersions => ctx.reply(key, version, &versions(ErrorCode::NONE)),
+            ApiKey::Metadata => ctx.with(|request| Ok(self.metadata(request))),
+            ApiKey::CreateTopics => ctx.with(|request| self.create_topics(request)),
+            ApiKey::ListOffsets => ctx.with(|request| Ok(self.list_offsets(request))),
+            ApiKey::InitProducerId => ctx.with(|_: InitProducerIdRequest| {
                 Ok(InitProducerIdResponse { producer_id: 1, ..Default::default() })
             }),
-            ApiKey::DeleteTopics => asked.with(|request| self.delete_topics(request)),
+            ApiKey::DeleteTopics => ctx.with(|request| self.delete_topics(request)),
             _ => bail!("{key:?} is not served"),
         }
     }
@@ -130,13 +130,14 @@ impl Floor {
         const EARLIEST: i64 = -2;
         let topics = request.topics.into_iter().map(|topic| {
             let logs = self.topic(&topic.name);
-            let partitions = topic.partitions.into_iter().map(|asked| {
-                let log = logs.as_ref().and_then(|logs| logs.get(asked.partition_index as usize));
+            let partitions = topic.partitions.into_iter().map(|requested| {
+                let log =
+                    logs.as_ref().and_then(|logs| logs.get(requested.partition_index as usize));
                 let end = log.map_or(0, Log::end_offset);
                 ListOffsetsPartitionResponse {
-                    partition_index: asked.partition_index,
+                    partition_index: requested.partition_index,
                     timestamp: -1,
-                    offset: if asked.timestamp == EARLIEST { 0 } else { end },
+                    offset: if requested.timestamp == EARLIEST { 0 } else { end },
                     leader_epoch: -1,
                     ..Default::default()
                 }

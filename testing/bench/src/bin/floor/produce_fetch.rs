@@ -17,17 +17,17 @@ impl Floor {
             let mut partition_responses = Vec::with_capacity(topic.partition_data.len());
             for data in topic.partition_data {
                 let log = logs.as_ref().and_then(|logs| logs.get(data.index as usize));
-                let mut answer = PartitionProduceResponse {
+                let mut response = PartitionProduceResponse {
                     index: data.index,
                     log_append_time_ms: -1,
                     error_code: ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into(),
                     ..Default::default()
                 };
                 if let Some(log) = log {
-                    answer.error_code = ErrorCode::NONE.into();
-                    answer.base_offset = append(log, data.records.context("no records")?)?;
+                    response.error_code = ErrorCode::NONE.into();
+                    response.base_offset = append(log, data.records.context("no records")?)?;
                 }
-                partition_responses.push(answer);
+                partition_responses.push(response);
             }
             let name = topic.name;
             responses.push(TopicProduceResponse {
@@ -62,26 +62,27 @@ impl Floor {
         for topic in &request.topics {
             let logs = self.topic(&topic.topic);
             let mut partitions = Vec::with_capacity(topic.partitions.len());
-            for asked in &topic.partitions {
-                let log = logs.as_ref().and_then(|logs| logs.get(asked.partition as usize));
-                let mut answer = PartitionData {
-                    partition_index: asked.partition,
+            for requested in &topic.partitions {
+                let log = logs.as_ref().and_then(|logs| logs.get(requested.partition as usize));
+                let mut response = PartitionData {
+                    partition_index: requested.partition,
                     error_code: ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into(),
                     records: Records::Segments(Vec::new()),
                     ..Default::default()
                 };
                 if let Some(log) = log {
                     let room = (request.max_bytes.max(0) as u64).saturating_sub(bytes);
-                    let max_bytes = room.min(asked.partition_max_bytes.max(0) as u64);
-                    let found = log.read(asked.fetch_offset, max_bytes, bytes == 0)?;
+                    let max_bytes = room.min(requested.partition_max_bytes.max(0) as u64);
+                    let found = log.read(requested.fetch_offset, max_bytes, bytes == 0)?;
                     let end_offset = log.end_offset();
-                    answer.error_code = ErrorCode::NONE.into();
-                    (answer.high_watermark, answer.last_stable_offset) = (end_offset, end_offset);
+                    response.error_code = ErrorCode::NONE.into();
+                    (response.high_watermark, response.last_stable_offset) =
+                        (end_offset, end_offset);
                     bytes += found.as_ref().map_or(0, |slice| u64::from(slice.len));
-                    answer.records =
+                    response.records =
                         Records::Segments(found.map(Segment::File).into_iter().collect());
                 }
-                partitions.push(answer);
+                partitions.push(response);
             }
             let topic = topic.topic.clone();
             responses.push(FetchableTopicResponse { topic, partitions, ..Default::default() });
