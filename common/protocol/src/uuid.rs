@@ -3,9 +3,13 @@
 use std::fmt;
 use std::str::FromStr;
 
-const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-/// Length of the text form: 16 bytes in base64 without padding.
-const TEXT_CHARS: usize = 22;
+use base64::Engine;
+use base64::alphabet::URL_SAFE;
+use base64::engine::general_purpose::{GeneralPurpose, NO_PAD};
+
+/// Ignores the four unused bits of the last character, as Kafka's decoder does.
+const BASE64: GeneralPurpose =
+    GeneralPurpose::new(&URL_SAFE, NO_PAD.with_decode_allow_trailing_bits(true));
 
 /// A topic, directory or cluster id. Its text form is Kafka's: URL-safe base64 without padding, 22
 /// characters.
@@ -41,16 +45,7 @@ impl Uuid {
 
 impl fmt::Display for Uuid {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let number = u128::from_be_bytes(self.0);
-        let mut text = [0_u8; TEXT_CHARS];
-        for (i, char) in text.iter_mut().enumerate() {
-            // Six bits per character, most significant first. The last has two bits, shifted left
-            // by four.
-            let shift = 122 - 6 * i as i32;
-            let six = if shift >= 0 { number >> shift } else { number << -shift };
-            *char = ALPHABET[(six & 0x3f) as usize];
-        }
-        f.pad(std::str::from_utf8(&text).unwrap_or_default())
+        f.pad(&BASE64.encode(self.0))
     }
 }
 
@@ -64,15 +59,8 @@ impl FromStr for Uuid {
     type Err = ParseUuidError;
 
     fn from_str(text: &str) -> Result<Self, ParseUuidError> {
-        if text.len() != TEXT_CHARS {
-            return Err(ParseUuidError);
-        }
-        let mut number = 0_u128;
-        for (i, char) in text.bytes().enumerate() {
-            let six = ALPHABET.iter().position(|a| *a == char).ok_or(ParseUuidError)? as u128;
-            number = if i + 1 < TEXT_CHARS { number << 6 | six } else { number << 2 | six >> 4 };
-        }
-        Ok(Self(number.to_be_bytes()))
+        let bytes = BASE64.decode(text).map_err(|_| ParseUuidError)?;
+        bytes.try_into().map(Self).map_err(|_| ParseUuidError)
     }
 }
 
@@ -97,5 +85,12 @@ mod tests {
         }
         assert_eq!("short".parse::<Uuid>(), Err(ParseUuidError));
         assert_eq!("AAAAAAAAAAAAAAAAAAAAA!".parse::<Uuid>(), Err(ParseUuidError));
+        assert_eq!("AAAAAAAAAAAAAAAAAAAAAA==".parse::<Uuid>(), Err(ParseUuidError));
+        assert_eq!("AAAAAAAAAAAAAAAAAAAAAAA".parse::<Uuid>(), Err(ParseUuidError));
+    }
+
+    #[test]
+    fn ignores_unused_bits_of_last_character() {
+        assert_eq!("______________________".parse(), Ok(Uuid([0xff; 16])));
     }
 }
