@@ -13,8 +13,23 @@ pub struct MappingRules(Vec<Rule>);
 #[error("rule {number}: {reason}")]
 pub struct MappingError {
     pub(crate) number: usize,
-    pub(crate) reason: String,
+    pub(crate) reason: RuleError,
 }
+
+#[derive(Debug, Clone, PartialEq, thiserror::Error)]
+pub(crate) enum RuleError {
+    #[error("expected DEFAULT or RULE:pattern/replacement/, optionally followed by L or U")]
+    SslSyntax,
+    #[error("write DEFAULT or RULE:[n:format](pattern)s/from/to/")]
+    KerberosSyntax,
+    #[error("the number of components is too large")]
+    ComponentCount,
+    #[error(transparent)]
+    Pattern(#[from] regex::Error),
+}
+
+// `regex::Error` holds only text or a size, so its equality is reflexive.
+impl Eq for RuleError {}
 
 #[derive(Debug, Clone)]
 enum Rule {
@@ -53,26 +68,24 @@ impl FromStr for MappingRules {
 
 impl Rule {
     /// Consumes one rule from the start of `text`.
-    fn take(text: &mut &str) -> Result<Self, String> {
-        const SYNTAX: &str =
-            "expected DEFAULT or RULE:pattern/replacement/, optionally followed by L or U";
+    fn take(text: &mut &str) -> Result<Self, RuleError> {
         let (rule, rest) = if let Some(rest) = text.strip_prefix("DEFAULT") {
             (Self::Default, rest)
         } else {
-            let (pattern, rest) = text.strip_prefix("RULE:").and_then(up_to_slash).ok_or(SYNTAX)?;
-            let (replacement, rest) = up_to_slash(rest).ok_or(SYNTAX)?;
+            let (pattern, rest) =
+                text.strip_prefix("RULE:").and_then(up_to_slash).ok_or(RuleError::SslSyntax)?;
+            let (replacement, rest) = up_to_slash(rest).ok_or(RuleError::SslSyntax)?;
             let case = rest.chars().next().filter(|c| matches!(c, 'L' | 'U'));
-            let compile = |pattern: &str| Regex::new(pattern).map_err(|e| e.to_string());
             let rule = Self::Replace {
-                pattern: compile(pattern)?,
-                anchored: compile(&format!(r"\A(?:{pattern})\z"))?,
+                pattern: Regex::new(pattern)?,
+                anchored: Regex::new(&format!(r"\A(?:{pattern})\z"))?,
                 replacement: replacement.to_owned(),
                 case,
             };
             (rule, &rest[usize::from(case.is_some())..])
         };
         *text = rest.trim_start();
-        if text.is_empty() || text.starts_with(',') { Ok(rule) } else { Err(SYNTAX.to_owned()) }
+        if text.is_empty() || text.starts_with(',') { Ok(rule) } else { Err(RuleError::SslSyntax) }
     }
 
     fn apply(&self, subject: &str) -> Option<String> {

@@ -2,7 +2,7 @@
 
 use regex::Regex;
 
-use crate::mapping::{MappingError, expand};
+use crate::mapping::{MappingError, RuleError, expand};
 
 const SYNTAX: &str =
     r"\ARULE:\[([0-9]+):([^\]]*)\](?:\(([^)]*)\))?(?:s/([^/]*)/([^/]*)/(g)?)?/?([LU])?\z";
@@ -77,16 +77,14 @@ impl ShortNames {
 }
 
 impl Rule {
-    fn parse(text: &str) -> Result<Self, String> {
-        let compile = |pattern: &str| Regex::new(pattern).map_err(|error| error.to_string());
-        let groups = compile(SYNTAX)?.captures(text);
-        let groups = groups.ok_or("write DEFAULT or RULE:[n:format](pattern)s/from/to/")?;
+    fn parse(text: &str) -> Result<Self, RuleError> {
+        let groups = Regex::new(SYNTAX)?.captures(text).ok_or(RuleError::KerberosSyntax)?;
         let group = |index| groups.get(index).map(|group| group.as_str());
         let anchored =
-            group(3).map(|pattern| compile(&format!(r"\A(?:{pattern})\z"))).transpose()?;
-        let from = group(4).map(compile).transpose()?;
+            group(3).map(|pattern| Regex::new(&format!(r"\A(?:{pattern})\z"))).transpose()?;
+        let from = group(4).map(Regex::new).transpose()?;
         Ok(Self {
-            components: groups[1].parse().map_err(|_| "the number of components is too large")?,
+            components: groups[1].parse().map_err(|_| RuleError::ComponentCount)?,
             format: groups[2].to_owned(),
             anchored,
             substitution: from.map(|from| (from, groups[5].to_owned(), group(6).is_some())),

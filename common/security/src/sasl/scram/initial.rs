@@ -27,10 +27,30 @@ enum Secret {
 
 /// Error in a list of initial users. It never quotes the input.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("user number {number}: {fault}")]
+#[error("user number {number}: {reason}")]
 pub struct InitialUserError {
     number: usize,
-    fault: &'static str,
+    reason: ParseError,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+enum ParseError {
+    #[error("write SCRAM-SHA-512=[name=NAME,password=PASSWORD], without a comma in a value")]
+    Syntax,
+    #[error("the mechanism is neither SCRAM-SHA-256 nor SCRAM-SHA-512")]
+    Mechanism,
+    #[error("the name is missing")]
+    MissingName,
+    #[error("the iterations are not between 4096 and 16384")]
+    Iterations,
+    #[error("the salt is not Base64")]
+    Salt,
+    #[error("saltedpassword is not Base64")]
+    SaltedPassword,
+    #[error("give either password, or saltedpassword and salt")]
+    Secret,
+    #[error("the fields are name, password, iterations, salt and saltedpassword")]
+    UnknownField,
 }
 
 impl InitialUser {
@@ -41,34 +61,33 @@ impl InitialUser {
             let end = rest.find("];").map_or(rest.len(), |at| at + 1);
             let (first, others) = rest.split_at(end);
             let number = users.len() + 1;
-            users.push(Self::parse(first).map_err(|fault| InitialUserError { number, fault })?);
+            users.push(Self::parse(first).map_err(|reason| InitialUserError { number, reason })?);
             rest = others.trim_start_matches(';').trim_start();
         }
         Ok(users)
     }
 
-    fn parse(text: &str) -> Result<Self, &'static str> {
-        const SYNTAX: &str =
-            "write SCRAM-SHA-512=[name=NAME,password=PASSWORD], without a comma in a value";
-        let (mechanism, fields) = text.split_once("=[").ok_or(SYNTAX)?;
+    fn parse(text: &str) -> Result<Self, ParseError> {
+        let (mechanism, fields) = text.split_once("=[").ok_or(ParseError::Syntax)?;
         let hash = Mechanism::named(mechanism).and_then(Mechanism::scram_hash);
-        let hash = hash.ok_or("the mechanism is neither SCRAM-SHA-256 nor SCRAM-SHA-512")?;
-        let fields = fields.strip_suffix(']').ok_or(SYNTAX)?.split(',').map(field);
-        let mut fields: BTreeMap<&str, &str> = fields.collect::<Option<_>>().ok_or(SYNTAX)?;
-        let name = fields.remove("name").ok_or("the name is missing")?.to_owned();
+        let hash = hash.ok_or(ParseError::Mechanism)?;
+        let fields = fields.strip_suffix(']').ok_or(ParseError::Syntax)?.split(',').map(field);
+        let mut fields: BTreeMap<&str, &str> =
+            fields.collect::<Option<_>>().ok_or(ParseError::Syntax)?;
+        let name = fields.remove("name").ok_or(ParseError::MissingName)?.to_owned();
         let iterations = fields.remove("iterations").map_or(Ok(DEFAULT_ITERATIONS), str::parse);
         let iterations = iterations.ok().filter(|iterations| ITERATIONS.contains(iterations));
-        let iterations = iterations.ok_or("the iterations are not between 4096 and 16384")?;
+        let iterations = iterations.ok_or(ParseError::Iterations)?;
         let mut bytes = |key| fields.remove(key).map(decode).transpose();
-        let salt = bytes("salt").map_err(|_| "the salt is not Base64")?;
-        let salted = bytes("saltedpassword").map_err(|_| "saltedpassword is not Base64")?;
+        let salt = bytes("salt").map_err(|_| ParseError::Salt)?;
+        let salted = bytes("saltedpassword").map_err(|_| ParseError::SaltedPassword)?;
         let secret = match (fields.remove("password"), salted) {
             (Some(password), None) => Secret::Password(password.to_owned()),
             (None, Some(salted)) if salt.is_some() => Secret::Salted(salted),
-            _ => return Err("give either password, or saltedpassword and salt"),
+            _ => return Err(ParseError::Secret),
         };
         if !fields.is_empty() {
-            return Err("the fields are name, password, iterations, salt and saltedpassword");
+            return Err(ParseError::UnknownField);
         }
         Ok(Self { name, hash, iterations, salt, secret })
     }
