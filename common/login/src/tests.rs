@@ -45,7 +45,7 @@ async fn status(request: reqwest::RequestBuilder) -> u16 {
 /// `ann` and `bob` have passwords for the second mechanism. `ann` and `pat` are authorized.
 async fn cluster() -> ProtectedBroker {
     let cluster = ProtectedBroker::start(&[]).await;
-    let security = ClientSecurity::from_properties(&cluster.client_keys("admin")).unwrap();
+    let security = ClientSecurity::from_properties(&cluster.client_configs("admin")).unwrap();
     let client = Client::with_security(ClientConfig::new(&cluster.broker.bootstrap()), security);
     let admin = client.admin();
     for user in ["ann", "bob"] {
@@ -64,10 +64,10 @@ async fn acls_apply_to_certificate_and_password_users() {
         ("rest.super.users", "User:root"),
         ("rest.sasl.mechanisms", "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN"),
     ];
-    let address = api(&cluster, &with(cluster.worker_keys("worker"), &more)).await;
+    let address = api(&cluster, &with(cluster.worker_configs("worker"), &more)).await;
     let (url, trust) = (|| format!("https://{address}/"), cluster.authority.trust());
     for (user, expected) in [("ann", 200), ("bob", 403), ("root", 200), ("worker", 200)] {
-        assert_eq!(status(get(&cluster.client_keys(user), url())).await, expected, "{user}");
+        assert_eq!(status(get(&cluster.client_configs(user), url())).await, expected, "{user}");
     }
     for (user, password, expected) in [
         ("ann", "secret", 200),
@@ -94,22 +94,22 @@ async fn acls_apply_to_certificate_and_password_users() {
 async fn missing_acls_admit_only_super_users_and_passwords_require_sasl() {
     let cluster = cluster().await;
     let without_sasl = [("rest.sasl.bootstrap.servers", "")];
-    let address = api(&cluster, &with(cluster.worker_keys("blind"), &without_sasl)).await;
+    let address = api(&cluster, &with(cluster.worker_configs("blind"), &without_sasl)).await;
     let get = |keys: Properties| get(&keys, format!("https://{address}/"));
-    assert_eq!(status(get(cluster.client_keys("ann"))).await, 503);
-    assert_eq!(status(get(cluster.client_keys("blind"))).await, 200);
-    let with_password = get(cluster.client_keys("ann")).basic_auth("blind", Some("any"));
+    assert_eq!(status(get(cluster.client_configs("ann"))).await, 503);
+    assert_eq!(status(get(cluster.client_configs("blind"))).await, 200);
+    let with_password = get(cluster.client_configs("ann")).basic_auth("blind", Some("any"));
     assert_eq!(status(with_password).await, 503);
 }
 
 #[tokio::test]
 async fn optional_mode_authenticates_only_tls_requests() {
     let cluster = cluster().await;
-    let keys = with(cluster.worker_keys("worker"), &[(AUTHENTICATION, "optional")]);
+    let keys = with(cluster.worker_configs("worker"), &[(AUTHENTICATION, "optional")]);
     let (address, trust) = (api(&cluster, &keys).await, cluster.authority.trust());
     assert_eq!(status(get(&trust, format!("http://{address}/"))).await, 200);
     for (keys, expected) in
-        [(cluster.client_keys("ann"), 200), (cluster.client_keys("bob"), 403), (trust, 401)]
+        [(cluster.client_configs("ann"), 200), (cluster.client_configs("bob"), 403), (trust, 401)]
     {
         assert_eq!(status(get(&keys, format!("https://{address}/"))).await, expected);
     }
@@ -118,8 +118,8 @@ async fn optional_mode_authenticates_only_tls_requests() {
 #[tokio::test]
 async fn authorizes_all_users_without_authorizer() {
     let cluster = ProtectedBroker::start(&[("authorizer.class.name", "")]).await;
-    let url = format!("https://{}/", api(&cluster, &cluster.worker_keys("worker")).await);
-    assert_eq!(status(get(&cluster.client_keys("bob"), url.clone())).await, 200);
+    let url = format!("https://{}/", api(&cluster, &cluster.worker_configs("worker")).await);
+    assert_eq!(status(get(&cluster.client_configs("bob"), url.clone())).await, 200);
     assert_eq!(status(get(&cluster.authority.trust(), url)).await, 401);
 }
 
@@ -132,7 +132,7 @@ async fn accepted_token_is_authorized_as_its_subject() {
     ])
     .await;
     let more = [("rest.sasl.mechanisms", "OAUTHBEARER"), ("rest.super.users", "User:ann")];
-    let address = api(&cluster, &with(cluster.worker_keys("worker"), &more)).await;
+    let address = api(&cluster, &with(cluster.worker_configs("worker"), &more)).await;
     let (later, past) = (4_000_000_000_u64, 1);
     for (user, end, expected) in [("ann", later, 200), ("bob", later, 403), ("ann", past, 401)] {
         let parts = [json!({ "alg": "none" }), json!({ "sub": user, "exp": end })];

@@ -50,15 +50,15 @@ async fn enforces_group_acls_and_forwards_to_secured_or_optional_leader() {
 
 async fn ask_workers_of_both_kinds() {
     let (cluster, files) = (ProtectedBroker::start(&[]).await, TempDir::new().unwrap());
-    let security = ClientSecurity::from_properties(&cluster.client_keys("admin")).unwrap();
+    let security = ClientSecurity::from_properties(&cluster.client_configs("admin")).unwrap();
     let client = Client::with_security(ClientConfig::new(&cluster.broker.bootstrap()), security);
     let rights =
         [("viewer", Operation::Read), ("editor", Operation::AlterConfigs)].map(|(user, to)| {
             Acl::allow(&Principal::user(user), to, ResourceType::Group, "connect-cluster")
         });
     client.admin().create_acls(&rights).await.unwrap();
-    let [viewer, editor] = ["viewer", "editor"].map(|user| cluster.client_keys(user));
-    let protected = || cluster.worker_keys("worker");
+    let [viewer, editor] = ["viewer", "editor"].map(|user| cluster.client_configs(user));
+    let protected = || cluster.worker_configs("worker");
     let leader = worker(&cluster, &files, protected()).await;
     let follower = worker(&cluster, &files, protected()).await;
     let open =
@@ -103,12 +103,12 @@ async fn ask_workers_of_both_kinds() {
 async fn rejects_leader_without_tls_or_with_another_principal() {
     for (user, mode) in [("admin", "cluster"), ("worker", "none")] {
         let (cluster, files) = (ProtectedBroker::start(&[]).await, TempDir::new().unwrap());
-        let keys = with(cluster.worker_keys(user), &[("rest.authentication", mode)]);
+        let keys = with(cluster.worker_configs(user), &[("rest.authentication", mode)]);
         let stranger = worker(&cluster, &files, keys).await;
         let mut config = WorkerConfig::local(&cluster.broker.bootstrap(), files.path());
-        config.properties = cluster.worker_keys("worker");
+        config.properties = cluster.worker_configs("worker");
         let follower = Worker::start(config).await.unwrap();
-        let (keys, at) = (cluster.client_keys("worker"), follower.rest_addr());
+        let (keys, at) = (cluster.client_configs("worker"), follower.rest_addr());
         eventually("rejection", || async {
             let health = send(&keys, format!("GET http://{at}/health")).await.1.to_string();
             if health.contains("is not trusted") { Ok(()) } else { Err(health) }
@@ -125,14 +125,14 @@ async fn rejects_leader_without_tls_or_with_another_principal() {
 #[tokio::test]
 async fn traces_require_describe_configs() {
     let (cluster, files) = (ProtectedBroker::start(&[]).await, TempDir::new().unwrap());
-    let [admin, viewer] = ["worker", "viewer"].map(|user| cluster.client_keys(user));
+    let [admin, viewer] = ["worker", "viewer"].map(|user| cluster.client_configs(user));
     let security = ClientSecurity::from_properties(&admin).unwrap();
     let client = Client::with_security(ClientConfig::new(&cluster.broker.bootstrap()), security);
     let acl = Acl::allow(&Principal::user("viewer"), Operation::Read, ResourceType::Group, "*");
     client.admin().create_acls(&[acl]).await.unwrap();
     let producer = Producer::new(&client, ProducerConfig::default());
     producer.send(ProducerRecord::new("t", "not JSON")).await.unwrap().await.unwrap();
-    let worker = worker(&cluster, &files, cluster.worker_keys("worker")).await;
+    let worker = worker(&cluster, &files, cluster.worker_configs("worker")).await;
     let url = format!("https://{}/connectors", worker.rest_addr());
     assert_eq!(send(&admin, format!("PUT {url}/a/config")).await.0, 201);
     for path in ["?expand=status", "/a/status", "/a/tasks/0/status"] {
@@ -152,7 +152,7 @@ async fn traces_require_describe_configs() {
 async fn only_possible_leaders_change_group_membership() {
     let cluster = ProtectedBroker::start(&[]).await;
     let client = |user| {
-        let security = ClientSecurity::from_properties(&cluster.client_keys(user)).unwrap();
+        let security = ClientSecurity::from_properties(&cluster.client_configs(user)).unwrap();
         Client::with_security(ClientConfig::new(&cluster.broker.bootstrap()), security)
     };
     let write = |id| {

@@ -14,9 +14,8 @@ async fn tasks_use_worker_or_connector_credentials() {
 async fn run_connectors() {
     let cluster = ProtectedBroker::start(&[("super.users", "User:broker;User:pat")]).await;
     let mut platform = Platform::without_worker().await;
-    let mut config =
-        WorkerConfig { bootstrap: cluster.login_address(), ..platform.worker_config() };
-    config.properties.extend(cluster.login_keys("PLAIN", "pat", r#"p\"a:t"#));
+    let mut config = WorkerConfig { bootstrap: cluster.sasl_address(), ..platform.worker_config() };
+    config.properties.extend(cluster.sasl_configs("PLAIN", "pat", r#"p\"a:t"#));
     config
         .properties
         .insert("connector.client.config.override.policy".to_owned(), "Principal".to_owned());

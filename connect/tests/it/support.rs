@@ -50,7 +50,7 @@ impl Platform {
     }
 
     pub(crate) async fn start_broker(&mut self) {
-        self.broker.start_again().await;
+        self.broker.restart().await;
     }
 
     pub(crate) async fn stop_broker(&mut self) {

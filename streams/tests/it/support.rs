@@ -52,7 +52,7 @@ impl Cluster {
         for partition in partitions {
             std::fs::remove_dir_all(self.broker.data_dir().join(partition)).unwrap();
         }
-        self.broker.start_again().await;
+        self.broker.restart().await;
     }
 
     pub(crate) async fn create(&self, topics: &[(&str, i32)]) {

@@ -5,7 +5,7 @@
 pub mod certificates;
 pub mod protected;
 pub mod routes;
-mod sasl_keys;
+mod sasl;
 mod watchdog;
 
 use std::net::SocketAddr;
@@ -77,7 +77,7 @@ impl TestBroker {
     }
 
     /// Starts it after [`Self::stop`], with the same data and address.
-    pub async fn start_again(&mut self) {
+    pub async fn restart(&mut self) {
         assert!(self.handle.is_none(), "the broker runs");
         let deadline = Instant::now() + START_TIMEOUT;
         while self.handle.is_none() {

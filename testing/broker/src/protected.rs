@@ -42,16 +42,16 @@ impl ProtectedBroker {
     }
 
     /// Returns client properties with a certificate for `user`.
-    pub fn client_keys(&self, user: &str) -> Properties {
+    pub fn client_configs(&self, user: &str) -> Properties {
         with(self.authority.server(user).inline(), &[("security.protocol", "SSL")])
     }
 
     /// Returns the properties of a worker whose API authenticates against the cluster.
-    pub fn worker_keys(&self, user: &str) -> Properties {
+    pub fn worker_configs(&self, user: &str) -> Properties {
         let handle = self.broker.handle.as_ref().expect("the broker runs");
         let login = handle.listener_addr("LOGIN").expect("a listener").to_string();
         let keys =
             [("rest.authentication", "cluster"), ("rest.sasl.bootstrap.servers", &login), RULE];
-        with(self.client_keys(user), &keys)
+        with(self.client_configs(user), &keys)
     }
 }

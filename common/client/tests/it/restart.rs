@@ -48,7 +48,7 @@ async fn producer_and_group_resume_after_restart() {
         }
         if i % 200 == 199 {
             broker.stop().await;
-            broker.start_again().await;
+            broker.restart().await;
         }
     }
     let _each_delivery_tells = producer.close().await;
@@ -93,7 +93,7 @@ async fn first_record_waits_for_brokers_beyond_retry_timeout() {
     for _ in 0..2 {
         assert!(client.topic(&"t".into()).await.is_err());
     }
-    broker.start_again().await;
+    broker.restart().await;
     sending.await.unwrap().unwrap().await.unwrap();
     producer.close().await.unwrap();
     let patient = Client::new(ClientConfig::new(&address.to_string()));

@@ -27,11 +27,11 @@ fn client(address: &str, keys: &Properties) -> Client {
 }
 
 fn admin(cluster: &ProtectedBroker) -> client::Admin {
-    client(&cluster.broker.bootstrap(), &cluster.client_keys("admin")).admin()
+    client(&cluster.broker.bootstrap(), &cluster.client_configs("admin")).admin()
 }
 
 fn login(cluster: &ProtectedBroker, mechanism: &str, user: &str, password: &str) -> Client {
-    client(&cluster.login_address(), &cluster.login_keys(mechanism, user, password))
+    client(&cluster.sasl_address(), &cluster.sasl_configs(mechanism, user, password))
 }
 
 async fn set_password(cluster: &ProtectedBroker, password: &str) {
@@ -151,14 +151,14 @@ async fn throttled_request_is_not_written_after_lease_ends() {
 async fn a_connection_outlives_its_sessions() {
     let cluster = start(&[("connections.max.reauth.ms", "1500")]).await;
     let security =
-        ClientSecurity::from_properties(&cluster.login_keys("SCRAM-SHA-512", "ann", "first"));
+        ClientSecurity::from_properties(&cluster.sasl_configs("SCRAM-SHA-512", "ann", "first"));
     let config = ConnectionConfig {
         client_id: "test".to_owned(),
         connect_timeout: TIMEOUT,
         request_timeout: TIMEOUT,
         max_response_bytes: 1 << 20,
     };
-    let connection = Connection::open_secured(&cluster.login_address(), config, &security.unwrap())
+    let connection = Connection::open_secured(&cluster.sasl_address(), config, &security.unwrap())
         .await
         .unwrap();
     let request = MetadataRequest::default();

@@ -20,7 +20,7 @@ async fn presents_worker_certificate_only_to_own_cluster_registry() {
     let cluster = ProtectedBroker::start(&[]).await;
     let mut config = RegistryConfig::new(&cluster.broker.bootstrap());
     config.listen.set_port(0);
-    config.properties = cluster.worker_keys("worker");
+    config.properties = cluster.worker_configs("worker");
     let registry = Registry::start(config).await.unwrap();
     let endpoints = vec![Endpoint::parse(&format!("http://{}", registry.addr())).unwrap()];
     let client = RegistryClient::new(endpoints, TrustStore::default(), TIMEOUT, "AVRO").unwrap();
@@ -32,7 +32,7 @@ async fn presents_worker_certificate_only_to_own_cluster_registry() {
     use_certificate_of(&of_another.inline()).unwrap();
     let unverified = register().await.unwrap_err();
     assert!(unverified.to_string().contains("certificate"), "{unverified}");
-    use_certificate_of(&cluster.client_keys("worker")).unwrap();
+    use_certificate_of(&cluster.client_configs("worker")).unwrap();
     assert_eq!(register().await, Ok(1));
     assert_eq!(client.look_up("orders-value", "\"int\"", false).await, Ok(1));
 

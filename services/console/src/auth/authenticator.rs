@@ -149,8 +149,8 @@ mod tests {
         let users = "SCRAM-SHA-256=[name=admin,password=p];SCRAM-SHA-256=[name=kim,password=p]";
         let mut cluster = ProtectedBroker::start(&[("sasl.scram.initial.users", users)]).await;
         let config = ConsoleConfig {
-            properties: cluster.login_keys("SCRAM-SHA-256", "ignored", "ignored"),
-            ..ConsoleConfig::new(&cluster.login_address())
+            properties: cluster.sasl_configs("SCRAM-SHA-256", "ignored", "ignored"),
+            ..ConsoleConfig::new(&cluster.sasl_address())
         };
         let auth = Authenticator::new(&config).unwrap();
         let log_in = |user: &str| {

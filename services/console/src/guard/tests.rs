@@ -88,10 +88,10 @@ async fn only_a_session_opens_the_routes_of_a_secured_console() {
     let files = cluster.authority.server("console").files(dir.path());
     let pem = &files["ssl.keystore.location"];
     let config = ConsoleConfig {
-        properties: cluster.login_keys("PLAIN", "ignored", "ignored"),
+        properties: cluster.sasl_configs("PLAIN", "ignored", "ignored"),
         tls: Some((pem.into(), pem.into())),
         read_only: true,
-        ..ConsoleConfig::new(&cluster.login_address())
+        ..ConsoleConfig::new(&cluster.sasl_address())
     };
     let mut browser = Browser::new(config, &cluster.authority.trust()).await;
     let credentials = "user=pat&password=p%22a:t";

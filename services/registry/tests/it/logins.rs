@@ -16,7 +16,7 @@ use crate::support::{Api, start};
 #[tokio::test]
 async fn reads_need_login_and_forwarded_writes_need_topic_acl() {
     let cluster = ProtectedBroker::start(&[]).await;
-    let security = ClientSecurity::from_properties(&cluster.client_keys("admin")).unwrap();
+    let security = ClientSecurity::from_properties(&cluster.client_configs("admin")).unwrap();
     let client = Client::with_security(ClientConfig::new(&cluster.broker.bootstrap()), security);
     let rights = [("shop", "orders"), ("keeper", "_schemas")].map(|(user, topic)| {
         Acl::allow(&Principal::user(user), Operation::Write, ResourceType::Topic, topic)
@@ -24,7 +24,7 @@ async fn reads_need_login_and_forwarded_writes_need_topic_acl() {
     client.admin().create_acls(&rights).await.unwrap();
     let mut config = RegistryConfig::new(&cluster.broker.bootstrap());
     config.listen.set_port(0);
-    config.properties = cluster.worker_keys("worker");
+    config.properties = cluster.worker_configs("worker");
     let (_leader, _) = start(config.clone()).await;
     let (follower, plain) = start(config).await;
     plain.until_metric("leader 0").await;
@@ -33,7 +33,7 @@ async fn reads_need_login_and_forwarded_writes_need_topic_acl() {
         Api { url: format!("https://{}", follower.addr()), http: http.build().unwrap() }
     };
     let [shop, keeper, reader] =
-        ["shop", "keeper", "reader"].map(|user| api(cluster.client_keys(user)));
+        ["shop", "keeper", "reader"].map(|user| api(cluster.client_configs(user)));
     let nobody = api(cluster.authority.trust());
 
     let (schema, level) = (json!({ "schema": "\"int\"" }), json!({ "compatibility": "NONE" }));
@@ -66,11 +66,12 @@ async fn forwards_plaintext_writes_while_authentication_is_optional() {
     let cluster = ProtectedBroker::start(&[]).await;
     let mut config = RegistryConfig::new(&cluster.broker.bootstrap());
     config.listen.set_port(0);
-    config.properties = with(cluster.worker_keys("worker"), &[("rest.authentication", "optional")]);
+    config.properties =
+        with(cluster.worker_configs("worker"), &[("rest.authentication", "optional")]);
     let (_leader, _) = start(config.clone()).await;
     let (follower, plain) = start(config).await;
     plain.until_metric("leader 0").await;
-    let http = transport::http::client(&cluster.client_keys("reader")).unwrap();
+    let http = transport::http::client(&cluster.client_configs("reader")).unwrap();
     let http = http.timeout(Duration::from_secs(60)).build().unwrap();
     let reader = Api { url: format!("https://{}", follower.addr()), http };
     for (api, expected) in [(&reader, 403), (&plain, 200)] {
@@ -85,7 +86,7 @@ async fn enforces_documented_permissions() {
     let cluster = ProtectedBroker::start(&[]).await;
     let mut config = RegistryConfig::new(&cluster.broker.bootstrap());
     config.listen.set_port(0);
-    config.properties = cluster.worker_keys("worker");
+    config.properties = cluster.worker_configs("worker");
     let (registry, _) = start(config).await;
     let body = |path: &str| match path.split('/').nth(1) {
         Some("config") => r#"{"compatibility":"NONE"}"#,
@@ -100,7 +101,8 @@ async fn member_with_another_principal_is_not_elected() {
     let cluster = ProtectedBroker::start(&[]).await;
     let config = |user, listen: &str| {
         let mut config = RegistryConfig::new(&cluster.broker.bootstrap());
-        (config.listen, config.properties) = (listen.parse().unwrap(), cluster.worker_keys(user));
+        (config.listen, config.properties) =
+            (listen.parse().unwrap(), cluster.worker_configs(user));
         config
     };
     // This instance advertises no URL, so any peer would be preferred to it.

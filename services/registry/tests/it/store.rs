@@ -105,7 +105,7 @@ async fn serves_known_schemas_during_broker_outage_and_recovers() {
     let (_, id, unknown, test) = tokio::join!(api.assert_has(1, 7), api.register(7), unknown, test);
     assert_eq!((id, unknown.0, test.0), (1, 500, 500));
 
-    cluster.broker.start_again().await;
+    cluster.broker.restart().await;
     assert_eq!(api.register_until_answered(8).await, 2);
 }
 

@@ -65,7 +65,7 @@ async fn brokers_and_registry_decide_by_the_callers_acls() {
         .await;
     assert!(!message.contains("hunter2"));
     let certified =
-        transport::http::client(&secured.cluster.client_keys("admin")).unwrap().build().unwrap();
+        transport::http::client(&secured.cluster.client_configs("admin")).unwrap().build().unwrap();
     Api { http: certified, login: None, ..admin.clone() }
         .refused("GET /topics", Value::Null, 40101)
         .await;

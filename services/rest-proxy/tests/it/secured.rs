@@ -21,10 +21,11 @@ impl Secured {
         let cluster = ProtectedBroker::start(&[]).await;
         let mut config = RegistryConfig::new(&cluster.broker.bootstrap());
         config.listen.set_port(0);
-        config.properties = cluster.worker_keys("worker");
+        config.properties = cluster.worker_configs("worker");
         let registry = Registry::start(config).await.unwrap();
         let url = format!("http://{}", registry.addr());
-        let keys = with(with(cluster.worker_keys("proxy"), &[("schema.registry.url", &url)]), keys);
+        let keys =
+            with(with(cluster.worker_configs("proxy"), &[("schema.registry.url", &url)]), keys);
         let (proxy, _) = start(&cluster.broker.bootstrap(), keys).await;
         let secured = Secured { cluster, proxy, _registry: registry };
         for user in ["admin", "ann", "bob"] {
@@ -35,7 +36,8 @@ impl Secured {
 
     /// Sets a password and waits until it is accepted.
     pub(crate) async fn set_password(&self, user: &'static str, password: &'static str) {
-        let security = ClientSecurity::from_properties(&self.cluster.client_keys("admin")).unwrap();
+        let security =
+            ClientSecurity::from_properties(&self.cluster.client_configs("admin")).unwrap();
         let client =
             Client::with_security(ClientConfig::new(&self.cluster.broker.bootstrap()), security);
         client

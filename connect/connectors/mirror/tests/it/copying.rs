@@ -104,7 +104,7 @@ async fn running_copy_follows_source_changes_and_survives_a_target_restart() {
         until(async || bounds(&pair.target, "t").await.end == 20).await;
         pair.target_broker.stop().await;
         write(&pair.source, "t", 20..30).await;
-        pair.target_broker.start_again().await;
+        pair.target_broker.restart().await;
         create(&pair.source, "new", &[]).await;
         write(&pair.source, "new", 0..5).await;
         pair.source.admin().create_partitions(&[("t".to_owned(), 3)]).await.unwrap();

@@ -104,7 +104,7 @@ async fn records_are_kept_byte_for_byte_and_copies_follow_their_originals() {
 
     broker.stop().await;
     west.until_status_has("east-topics", "cannot reach the source").await;
-    broker.start_again().await;
+    broker.restart().await;
     write(&east, "orders-new", 3..6).await;
     until_numbers(&west.client, "east.orders-new", 0..6).await;
     west.stop().await;

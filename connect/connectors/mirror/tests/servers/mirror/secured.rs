@@ -11,7 +11,7 @@ use super::records::{until_numbers, write};
 use super::site::{MANUAL, Site, example, until};
 
 fn admin_of(cluster: &ProtectedBroker) -> Client {
-    let security = ClientSecurity::from_properties(&cluster.client_keys("admin")).unwrap();
+    let security = ClientSecurity::from_properties(&cluster.client_configs("admin")).unwrap();
     Client::with_security(ClientConfig::new(&cluster.broker.bootstrap()), security)
 }
 
@@ -27,7 +27,7 @@ fn deny(acl: Acl) -> Acl {
 async fn acls_are_copied_without_the_right_to_write_and_logins_stay_secret() {
     let east = ProtectedBroker::start(&[("super.users", "User:broker;User:admin;User:pat")]).await;
     let target = ProtectedBroker::start(&[]).await;
-    let west = Site::on(&target.broker.bootstrap(), target.client_keys("worker")).await;
+    let west = Site::on(&target.broker.bootstrap(), target.client_configs("worker")).await;
     write(&admin_of(&east), "orders", 0..3).await;
     let acls = [
         allow("owner", Operation::All, "orders"),
@@ -43,9 +43,9 @@ async fn acls_are_copied_without_the_right_to_write_and_logins_stay_secret() {
     ];
     admin_of(&east).admin().create_acls(&acls).await.unwrap();
 
-    let mut config = example(MANUAL, "east-topics", (&east.login_address(), &west.address), "");
-    let login = east.login_keys("PLAIN", "pat", r#"p\"a:t"#);
-    for (side, keys) in [("source", login), ("target", target.client_keys("worker"))] {
+    let mut config = example(MANUAL, "east-topics", (&east.sasl_address(), &west.address), "");
+    let login = east.sasl_configs("PLAIN", "pat", r#"p\"a:t"#);
+    for (side, keys) in [("source", login), ("target", target.client_configs("worker"))] {
         config
             .extend(keys.into_iter().map(|(key, value)| (format!("{side}.cluster.{key}"), value)));
     }

@@ -5,13 +5,13 @@ use crate::protected::ProtectedBroker;
 
 impl ProtectedBroker {
     /// `host:port` of the listener.
-    pub fn login_address(&self) -> String {
+    pub fn sasl_address(&self) -> String {
         let handle = self.broker.handle.as_ref().expect("the broker runs");
         handle.listener_addr("LOGIN").expect("a listener").to_string()
     }
 
     /// Returns SASL client properties. `password` is in JAAS-escaped form.
-    pub fn login_keys(&self, mechanism: &str, user: &str, password: &str) -> Properties {
+    pub fn sasl_configs(&self, mechanism: &str, user: &str, password: &str) -> Properties {
         let jaas = format!(r#"LoginModule required username="{user}" password="{password}";"#);
         let keys = [
             ("security.protocol", "SASL_SSL"),
