@@ -1,23 +1,21 @@
 //! The operator: turns the objects of [`crds`] into StatefulSets, Services, ConfigMaps and volumes,
 //! and, through Kafka's and Connect's own protocols, into topics and connectors.
 //!
-//! **Contents.** Each kind has a module ([`cluster`], [`topic`], [`rebalance`], [`connect`],
-//! [`connector`], [`schema_registry`], [`schema`], [`streams_app`], [`user`], [`remote`]) with the
-//! same steps:
-//! *dereference* (reads), *validate* (pure), *build* or *plan* (pure), *apply*, then *status*.
-//! [`drive`] runs them, [`verdict`] turns outcomes into conditions, and [`events`] publishes them.
-//! [`api`] and [`kube_client`] access Kubernetes. [`ownership`] decides which objects a resource may
-//! change, and [`internal_topics`] which topics. [`workload`] builds pods, [`platform`] adapts them,
-//! [`volumes`] corrects unbound claims, [`causes`] diagnoses missing pods, and
-//! [`stuck_pods`] replaces stuck ones. [`kafka`], [`safety`] and [`connect_rest`] are clients for
-//! the running system. [`lease`] and [`tenure`] elect a leader, and [`installation`] arbitrates
-//! between installations.
-//! [`webhook`] serves [`eviction`] checks, [`admission`] checks and edit [`preview`]s, with TLS from
-//! [`pki`]. [`inherit`] copies a resource's labels to its objects.
-//! [`health`] and [`metrics`] serve the HTTP port. [`lag`] publishes consumer lag and scales on it.
-//! [`run`] wires
-//! everything together, [`definitions`] checks for CRDs, [`watches`] sets up triggers, and
-//! [`fail_point`] injects crashes for tests.
+//! **Contents.** Each module depends only on those above it.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | [`kubernetes`] | API access, labels, ownership, conditions, Events and watches |
+//! | [`workload`], [`names`] | Builders of pods and Services, and the names of each kind's objects |
+//! | [`config`], [`metrics`] | The operator's own settings and metrics |
+//! | [`pki`] | Cluster CAs and the webhook's certificate |
+//! | [`cluster_info`] | A cluster's identity, pools, security stage and defaults |
+//! | [`clients`] | Clients of brokers and Connect workers |
+//! | [`leader_election`] | The leader lease, and arbitration between installations |
+//! | [`reconciler`] | The generic controller loop, its shared state and steps common to all kinds |
+//! | [`controllers`] | One controller per kind; start here |
+//! | [`webhook`] | Validation, edit previews and eviction checks |
+//! | [`mod@run`] | Startup, the health port and the wiring of watches |
 //!
 //! **Must not depend on** broker or worker internals. It uses their APIs.
 //!
@@ -42,68 +40,25 @@
 //! - Principals of Users carry a marker ACL, so that orphans can be revoked.
 //! - A Connect receives its NetworkPolicy before its pods mount Secrets.
 
-mod admission;
-mod api;
-mod app_library;
-mod backoff;
-mod causes;
+mod clients;
+mod cluster_info;
 mod config;
-mod connect_rest;
-mod context;
-mod definitions;
-mod drive;
-mod events;
-mod eviction;
-mod extensions;
-mod fail_point;
-mod finalizer;
-mod guarded;
-mod hash;
-mod health;
-mod inherit;
-mod installation;
-mod internal_topics;
-mod kafka;
-mod kube_client;
-mod labels;
-mod lag;
-mod lease;
+mod controllers;
+mod kubernetes;
+mod leader_election;
 mod metrics;
-mod other_release;
-mod ownership;
+mod names;
 mod pki;
-mod platform;
-mod preview;
-mod properties;
-mod redact;
-mod references;
+mod reconciler;
 mod run;
-mod safety;
-mod stuck_pods;
-mod tenure;
 #[cfg(test)]
 mod testing;
-mod verdict;
-mod volumes;
-mod watch_backoff;
-mod watches;
 mod webhook;
 mod workload;
 
-mod cluster;
-mod connect;
-mod connector;
-mod rebalance;
-mod remote;
-mod schema;
-mod schema_registry;
-mod streams_app;
-mod topic;
-mod user;
-
-pub use app_library::{AppLibrary, ResetFailure};
+pub use config::app_library::{AppLibrary, ResetFailure};
+pub use config::extensions::{BrokerConfigCheck, Extensions};
 pub use config::{AppCheck, AppProblem, OperatorConfig, WebhookConfig};
-pub use extensions::{BrokerConfigCheck, Extensions};
-pub use properties::text as properties_text;
-pub use redact::Redactor;
+pub use kubernetes::redact::Redactor;
 pub use run::{RunError, run, run_until, run_with_extensions, run_with_library};
+pub use workload::properties::text as properties_text;

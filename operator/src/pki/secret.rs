@@ -8,7 +8,7 @@ use kube::{Client, ResourceExt as _};
 use serde_json::json;
 
 use super::Material;
-use crate::api::ApiFailure;
+use crate::kubernetes::api::ApiFailure;
 
 const AUTHORITIES: &str = "ca.crt";
 const CERTIFICATE: &str = "tls.crt";

@@ -12,7 +12,7 @@ use axum::http::{Method, StatusCode, Uri};
 use axum::response::{IntoResponse as _, Response};
 use serde_json::{Value, json};
 
-use crate::connect_rest::ConnectRest;
+use crate::clients::connect_rest::ConnectRest;
 
 /// Value of `file` that makes the worker reject a configuration.
 pub(crate) const REJECTED: &str = "refused";

@@ -18,10 +18,10 @@ use tokio::time::Instant;
 
 use super::server::{EVICT, PREVIEW, VALIDATE};
 use super::token;
-use crate::admission;
-use crate::api::ApiFailure;
-use crate::guarded::Guarded;
+use crate::kubernetes::api::ApiFailure;
+use crate::kubernetes::guarded::Guarded;
 use crate::pki::{self, Material, Serving};
+use crate::webhook::validation;
 
 /// Field manager. The name dates from when eviction was the only webhook.
 const MANAGER: &str = "vltava-operator-eviction";
@@ -183,7 +183,7 @@ fn validation(place: &Place, material: &Material) -> ValidatingWebhook {
     let edited = "request.operation == 'CREATE' || object.spec != oldObject.spec".to_owned();
     let rule = RuleWithOperations {
         operations: Some(["CREATE", "UPDATE"].map(str::to_owned).into()),
-        resources: Some(admission::RESOURCES.map(str::to_owned).into()),
+        resources: Some(validation::RESOURCES.map(str::to_owned).into()),
         ..rule("vltava.dev", "*", "", "")
     };
     ValidatingWebhook {

@@ -19,14 +19,14 @@ use tokio_util::sync::CancellationToken;
 use super::configuration::Place;
 use super::review::Review;
 use super::token;
-use crate::admission::Validator;
+use crate::clients::kafka::KafkaClients;
+use crate::config::extensions::Extensions;
 use crate::config::{OperatorConfig, WebhookConfig};
-use crate::eviction::Judge;
-use crate::extensions::Extensions;
-use crate::kafka::KafkaClients;
 use crate::metrics::Metrics;
 use crate::pki::{self, Serving};
-use crate::preview::Previewer;
+use crate::webhook::eviction::Judge;
+use crate::webhook::preview::Previewer;
+use crate::webhook::validation::Validator;
 
 /// Paths of the webhooks.
 pub(super) const EVICT: &str = "/evict";

@@ -1,21 +1,26 @@
 //! Shared building blocks for broker and worker pods.
 
-mod children;
+pub(crate) mod credentials;
+pub(crate) mod hash;
 mod image;
+pub(crate) mod platform;
 mod pods;
+pub(crate) mod properties;
 mod quantity;
 mod service;
 mod set;
 mod settings;
 mod template;
 
-pub(crate) use children::{Children, Shared, apply_set, scale};
 pub(crate) use image::{IMAGE_FROM, Image, live_claims};
 pub(crate) use pods::{
-    PodState, is_unheard, is_unplaced, main_container, pod_state, pods_verdict, running_since,
+    PodState, is_being_evicted, is_unheard, is_unplaced, main_container, pod_state, pods_verdict,
+    running_since,
 };
-pub(crate) use quantity::{Quantities, same_quantities, same_resources, thousandths, whole_units};
-pub(crate) use service::{ask_service, headless, service};
+pub(crate) use quantity::{
+    Quantities, format_bytes, same_quantities, same_resources, thousandths, whole_units,
+};
+pub(crate) use service::{headless, service};
 pub(crate) use set::{SetState, StatefulSetPlan, budget, claim, claim_of, is_on_delete, set_state};
 pub(crate) use settings::PodExtras;
 pub(crate) use template::{

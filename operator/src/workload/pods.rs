@@ -2,12 +2,12 @@
 
 use crds::Reason;
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodStatus};
-use k8s_openapi::jiff::Timestamp;
+use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt as _;
 
 use super::SetState;
-use crate::labels::COMPONENT;
-use crate::verdict::Verdict;
+use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::labels::{COMPONENT, EVICTING};
 
 /// Number of restarts after which a crash is no longer treated as a startup race.
 const RESTARTS_TO_FAIL: i32 = 4;
@@ -20,6 +20,9 @@ const FAILING: &[&str] = &[
     "CreateContainerConfigError",
     "CreateContainerError",
 ];
+/// How long a granted eviction counts as in progress. By then the pod is terminating or the
+/// PodDisruptionBudget denied it.
+const EVICTION_TIMEOUT: SignedDuration = SignedDuration::from_secs(30);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum PodState {
@@ -191,6 +194,12 @@ pub(crate) fn pods_verdict(
         }
         None => None,
     }
+}
+
+/// Whether a pod's eviction was granted just now.
+pub(crate) fn is_being_evicted(pod: &Pod, now: Timestamp) -> bool {
+    let granted = pod.annotations().get(EVICTING).and_then(|at| at.parse::<Timestamp>().ok());
+    granted.is_some_and(|at| now.duration_since(at) < EVICTION_TIMEOUT)
 }
 
 #[cfg(test)]

@@ -57,6 +57,19 @@ pub(crate) fn thousandths(text: &str) -> Option<f64> {
     number.parse::<f64>().ok().map(|n| n * factor)
 }
 
+/// Formats a byte count: `12.0 MiB`.
+pub(crate) fn format_bytes(count: i64) -> String {
+    const UNITS: [&str; 4] = ["KiB", "MiB", "GiB", "TiB"];
+    if count < 1024 {
+        return format!("{count} bytes");
+    }
+    let (mut tenths, mut unit) = (i128::from(count) * 10 / 1024, 0);
+    while tenths >= 10_240 && unit + 1 < UNITS.len() {
+        tenths /= 1024;
+        unit += 1;
+    }
+    format!("{}.{} {}", tenths / 10, tenths % 10, UNITS[unit])
+}
 #[cfg(test)]
 mod tests {
     use super::{same_quantity, whole_units as whole};

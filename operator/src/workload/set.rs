@@ -15,7 +15,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta, 
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::template::quantity;
-use crate::labels::{Labels, Map};
+use crate::kubernetes::labels::{Labels, Map};
 
 #[derive(Debug)]
 pub(crate) struct StatefulSetPlan {

@@ -17,9 +17,9 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::mount;
-use crate::hash;
-use crate::labels::Map;
-use crate::verdict::Verdict;
+use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::labels::Map;
+use crate::workload::hash;
 
 /// Pod annotation that restarts pods when their ServiceAccount's settings change, because identity
 /// webhooks read those only when a pod is created.
@@ -217,7 +217,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::labels::ZONE;
+    use crate::kubernetes::labels::ZONE;
 
     fn extras(settings: Value) -> Result<PodExtras, Verdict> {
         PodExtras::of(Some(&serde_json::from_value(settings).unwrap()))

@@ -15,7 +15,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::USER_ID;
-use crate::labels::{CONFIG_HASH, Labels, ZONE};
+use crate::kubernetes::labels::{CONFIG_HASH, Labels, ZONE};
 
 /// Policy that uses the log tail when a process writes no termination message.
 const LAST_WORDS: &str = "FallbackToLogsOnError";

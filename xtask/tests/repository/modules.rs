@@ -244,7 +244,7 @@ fn connect_modules_are_acyclic() {
 
 #[test]
 fn operator_modules_are_acyclic() {
-    assert_acyclic("operator", &[""], UnitTests::Exempt);
+    assert_acyclic("operator", &["", "controllers::"], UnitTests::Exempt);
 }
 
 #[test]

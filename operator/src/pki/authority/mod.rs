@@ -1,22 +1,22 @@
 //! The certificate authority of one cluster. It signs the certificates of brokers, workers, Users
 //! and the operator.
 //!
-//! [`signer`] issues certificates, [`facts`] parses them, [`stored`] persists the CA in a Secret
+//! [`signer`] issues certificates, [`info`] parses them, [`secret`] persists the CA in a Secret
 //! that no pod mounts, and [`rotation`] renews or replaces it.
 
-mod facts;
+mod info;
 mod key;
 mod rotation;
+mod secret;
 mod signer;
-mod stored;
 
 use k8s_openapi::jiff::Timestamp;
 
-pub(crate) use self::facts::Facts;
+pub(crate) use self::info::Facts;
 pub(crate) use self::rotation::{Progress, Requests};
+pub(crate) use self::secret::{secret_name, secret_text};
 pub(crate) use self::signer::{IssueError, Signer};
-pub(crate) use self::stored::{secret_name, secret_text};
-use crate::labels::Map;
+use crate::kubernetes::labels::{HOLDER_CLUSTER, HOLDER_NAMESPACE, Map};
 
 /// Key of the trusted certificates in a Secret or a ConfigMap.
 pub(crate) const TRUSTED_KEY: &str = "ca.crt";
@@ -24,10 +24,6 @@ pub(crate) const TRUSTED_KEY: &str = "ca.crt";
 pub(crate) const CERTIFICATE_KEY: &str = "tls.crt";
 /// Key of the private key in a Secret.
 pub(crate) const PRIVATE_KEY: &str = "tls.key";
-/// On a Secret that holds a cluster's `ca.crt`: the name of the Cluster.
-pub(crate) const HOLDER_CLUSTER: &str = "vltava.dev/authority";
-/// On such a Secret: the namespace of the Cluster.
-pub(crate) const HOLDER_NAMESPACE: &str = "vltava.dev/authority-namespace";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Subject {

@@ -8,7 +8,7 @@ use rcgen::{
     Issuer, KeyPair, KeyUsagePurpose, SerialNumber, date_time_ymd,
 };
 
-use super::facts::{Facts, with_certificate};
+use super::info::{Facts, with_certificate};
 use super::{Issued, Subject, key};
 
 const AUTHORITY_LIFETIME: SignedDuration = SignedDuration::from_hours(10 * 365 * 24);

@@ -5,7 +5,7 @@ use std::path::{Component, Path};
 use crds::connect::{CONFIG_MAPS_DIR, SECRETS_DIR};
 
 use super::{InvalidSetting, PodExtras, TOKEN_DIR, TOKEN_VOLUME};
-use crate::labels::{COMPONENT, ZONE};
+use crate::kubernetes::labels::{COMPONENT, ZONE};
 use crate::workload::{CONFIG_DIR, DATA_DIR};
 
 const VOLUMES: [&str; 9] =

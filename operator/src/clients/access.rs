@@ -1,0 +1,141 @@
+//! Builds clients for a cluster's brokers.
+
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::{ConfigMap, Pod, Secret};
+use kube::Client;
+
+use crate::clients::kafka::KafkaClients;
+use crate::clients::safety::{KnownCluster, LiveBrokers, Witnesses};
+use crate::cluster_info::identity::Identity;
+use crate::cluster_info::members::{broker_id, is_controller};
+use crate::cluster_info::security_stage::Stage;
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::names::cluster as names;
+use crate::pki::authority::{Authority, secret_name};
+use crate::workload::{ADMIN_PORT, KAFKA_PORT, PodState, pod_state};
+
+/// The live objects of a cluster's brokers.
+#[derive(Debug)]
+pub(crate) struct Parts {
+    pub(crate) sets: Vec<StatefulSet>,
+    pub(crate) pods: Vec<Pod>,
+    identity: Option<ConfigMap>,
+    authority: Option<Authority>,
+}
+
+pub(crate) async fn look(
+    client: &Client,
+    namespace: &str,
+    name: &str,
+) -> Result<Parts, ApiFailure> {
+    let (labels, identity) = (names::labels(name).query(), names::identity(name));
+    let (sets, pods, identity) = tokio::try_join!(
+        api::list::<StatefulSet>(client, namespace, &labels),
+        api::list::<Pod>(client, namespace, &labels),
+        api::get::<ConfigMap>(client, namespace, &identity),
+    )?;
+    let authority = authority(client, (name, namespace), identity.as_ref()).await?;
+    Ok(Parts { sets, pods, identity, authority })
+}
+
+/// Returns a cluster's CA and whether its brokers require TLS.
+pub(crate) async fn credentials(
+    client: &Client,
+    namespace: &str,
+    name: &str,
+) -> Result<(Option<Authority>, bool), ApiFailure> {
+    let identity = api::get::<ConfigMap>(client, namespace, &names::identity(name)).await?;
+    let authority = authority(client, (name, namespace), identity.as_ref()).await?;
+    Ok((authority, is_tls(identity.as_ref())))
+}
+
+/// Returns a cluster's CA, unless it is missing or does not match the brokers' certificate.
+pub(crate) async fn verified_authority(
+    client: &Client,
+    namespace: &str,
+    name: &str,
+) -> Result<Option<Authority>, ApiFailure> {
+    let Some(authority) = Authority::load(client, namespace, name).await? else { return Ok(None) };
+    let keystore = api::get::<Secret>(client, namespace, &names::keystore(name)).await?;
+    Ok(keystore.is_none_or(|keystore| authority.matches(&keystore)).then_some(authority))
+}
+
+async fn authority(
+    client: &Client,
+    (name, namespace): (&str, &str),
+    identity: Option<&ConfigMap>,
+) -> Result<Option<Authority>, ApiFailure> {
+    unless_open(Authority::load(client, namespace, name).await, identity)
+}
+
+/// Returns the CA Secret without parsing it.
+pub(crate) async fn authority_secret(
+    client: &Client,
+    (name, namespace): (&str, &str),
+    identity: Option<&ConfigMap>,
+) -> Result<Option<Secret>, ApiFailure> {
+    unless_open(api::get(client, namespace, &secret_name(name)).await, identity)
+}
+
+/// A cluster that was never secured does not need access to Secrets, which older roles lack.
+fn unless_open<T>(
+    read: Result<Option<T>, ApiFailure>,
+    identity: Option<&ConfigMap>,
+) -> Result<Option<T>, ApiFailure> {
+    match read {
+        Err(failure) if failure.is_refusal() && stage(identity).is_none() => Ok(None),
+        read => read,
+    }
+}
+
+fn stage(identity: Option<&ConfigMap>) -> Option<Stage> {
+    Identity::read(identity?)?.noted.security
+}
+
+pub(crate) fn is_tls(identity: Option<&ConfigMap>) -> bool {
+    stage(identity).is_some_and(Stage::is_tls)
+}
+
+impl Parts {
+    pub(crate) fn brokers<'a>(
+        &self,
+        clients: (&'a reqwest::Client, &'a KafkaClients),
+        cluster: (&str, &str),
+    ) -> LiveBrokers<'a> {
+        let parts = (self.sets.as_slice(), self.pods.as_slice(), self.identity.as_ref());
+        brokers(clients, cluster, parts, (self.authority.as_ref(), is_tls(self.identity.as_ref())))
+    }
+}
+
+pub(crate) fn brokers<'a>(
+    (http, kafka): (&'a reqwest::Client, &'a KafkaClients),
+    (name, namespace): (&str, &str),
+    (sets, pods, identity): (&[StatefulSet], &[Pod], Option<&ConfigMap>),
+    (authority, is_tls): (Option<&Authority>, bool),
+) -> LiveBrokers<'a> {
+    let address = names::bootstrap(name, namespace);
+    kafka.log_in(&address, authority, is_tls);
+    let host = |id: i32| (id, names::host(name, id, namespace));
+    let ids = || sets.iter().filter_map(broker_id);
+    let ready = |id: &i32| {
+        let pod_name = names::pod(name, *id);
+        let pod = pods.iter().find(|pod| pod.metadata.name.as_ref() == Some(&pod_name));
+        pod.map(pod_state) == Some(PodState::Ready)
+    };
+    LiveBrokers {
+        http,
+        kafka,
+        https: kafka.brokers_https(&address),
+        address,
+        hosts: ids().map(host).collect(),
+        ready: ids().filter(ready).collect(),
+        controllers: sets.iter().filter(|set| is_controller(*set)).filter_map(broker_id).collect(),
+        admin_port: ADMIN_PORT,
+        kafka_port: KAFKA_PORT,
+        cluster: identity.and_then(Identity::read).map(|identity| KnownCluster {
+            id: identity.cluster_id,
+            metadata_offset: identity.noted.metadata_offset,
+        }),
+        witnesses: Witnesses::default(),
+    }
+}

@@ -1,0 +1,297 @@
+//! The operator's Kafka admin operations, with one client per cluster.
+//!
+//! Timeouts are short, since a reconcile requeues instead of waiting for a broker.
+
+mod clients;
+mod login;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use client::{Admin, ApiError, ClientError, ConfigOp, RaftVoter};
+use protocol::ErrorCode;
+
+pub(crate) use self::clients::KafkaClients;
+pub(crate) use self::login::{OPERATOR_NAME, client_properties, operator_subject};
+use crate::config::AppProblem;
+use crate::config::app_library::{AppLibrary, ResetFailure};
+use crate::kubernetes::api::ApiFailure;
+
+/// Total timeout of an operation.
+const ORDER_TIMEOUT: Duration = Duration::from_secs(10);
+
+#[derive(Clone, Debug, thiserror::Error)]
+pub(crate) enum KafkaFailure {
+    /// The broker rejected the request. Not retriable.
+    #[error("{0}")]
+    Refused(String),
+    /// A retriable failure.
+    #[error("{0}")]
+    Later(String),
+}
+
+impl From<ClientError> for KafkaFailure {
+    fn from(error: ClientError) -> Self {
+        match error {
+            ClientError::Api(error) => error.into(),
+            other => Self::Later(other.to_string()),
+        }
+    }
+}
+
+impl From<ApiError> for KafkaFailure {
+    fn from(error: ApiError) -> Self {
+        if error.code.is_retriable() {
+            Self::Later(error.to_string())
+        } else {
+            Self::Refused(error.to_string())
+        }
+    }
+}
+
+impl From<ApiFailure> for KafkaFailure {
+    fn from(failure: ApiFailure) -> Self {
+        Self::Later(failure.describe())
+    }
+}
+
+impl From<ResetFailure> for KafkaFailure {
+    fn from(failure: ResetFailure) -> Self {
+        match failure {
+            ResetFailure::Later(text) => Self::Later(text),
+            ResetFailure::Refused(text) => Self::Refused(text),
+        }
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct ClusterInfo {
+    pub(crate) id: String,
+    /// Ids of the brokers that are registered and not fenced.
+    pub(crate) brokers: Vec<i32>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct LiveTopic {
+    pub(crate) id: String,
+    pub(crate) partitions: i32,
+    /// Minimum replica count of any partition, including replicas being added or removed.
+    pub(crate) replicas: i32,
+    /// Maximum replica count of any partition.
+    pub(crate) most_replicas: i32,
+    /// Number of under-replicated partitions, which may be reassigning.
+    pub(crate) incomplete: usize,
+    /// Partitions without a leader.
+    pub(crate) leaderless: usize,
+    /// Keys that are set on the topic itself.
+    pub(crate) overrides: BTreeMap<String, String>,
+}
+
+/// A change of one key of a topic's configuration.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum KeyChange {
+    Set(String),
+    /// Revert to the cluster default.
+    Clear,
+}
+
+impl From<KeyChange> for ConfigOp {
+    fn from(change: KeyChange) -> Self {
+        match change {
+            KeyChange::Set(value) => Self::Set(value),
+            KeyChange::Clear => Self::Delete,
+        }
+    }
+}
+
+impl KafkaClients {
+    pub(crate) async fn cluster(&self, address: &str) -> Result<ClusterInfo, KafkaFailure> {
+        let admin = self.admin(address);
+        let cluster = within(admin.describe_cluster()).await?;
+        Ok(ClusterInfo {
+            id: cluster.cluster_id.unwrap_or_default(),
+            brokers: cluster.brokers.iter().map(|b| b.id).collect(),
+        })
+    }
+
+    /// A topic, or `None` if there is none of that name.
+    pub(crate) async fn topic(
+        &self,
+        address: &str,
+        name: &str,
+    ) -> Result<Option<LiveTopic>, KafkaFailure> {
+        let admin = self.admin(address);
+        let names = [name.to_owned()];
+        let described = within(admin.describe_topics(&names)).await?;
+        let Some(topic) = described.into_iter().next() else { return Ok(None) };
+        if let Some(error) = topic.error {
+            let missing = error.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+            return if missing { Ok(None) } else { Err(error.into()) };
+        }
+        let mut live = LiveTopic {
+            id: topic.topic_id.to_string(),
+            partitions: count(Some(topic.partitions.len())),
+            replicas: count(topic.partitions.iter().map(|p| p.replicas.len()).min()),
+            most_replicas: count(topic.partitions.iter().map(|p| p.replicas.len()).max()),
+            incomplete: topic.partitions.iter().filter(|p| p.isr.len() < p.replicas.len()).count(),
+            leaderless: topic.partitions.iter().filter(|p| p.leader < 0).count(),
+            overrides: BTreeMap::new(),
+        };
+        live.overrides = self.overrides(&admin, &names).await?;
+        Ok(Some(live))
+    }
+
+    /// Returns the topics that do not exist.
+    pub(crate) async fn missing(
+        &self,
+        address: &str,
+        names: &[String],
+    ) -> Result<Vec<String>, KafkaFailure> {
+        let described = within(self.admin(address).describe_topics(names)).await?;
+        let missing = described.into_iter().filter(|topic| {
+            topic.error.as_ref().is_some_and(|e| e.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+        });
+        Ok(missing.map(|topic| topic.name).collect())
+    }
+
+    pub(crate) async fn grow_topic(
+        &self,
+        address: &str,
+        name: &str,
+        total: i32,
+    ) -> Result<(), KafkaFailure> {
+        first(within(self.admin(address).create_partitions(&[(name.to_owned(), total)])).await?)
+    }
+
+    pub(crate) async fn alter_topic(
+        &self,
+        address: &str,
+        name: &str,
+        changes: Vec<(String, KeyChange)>,
+    ) -> Result<(), KafkaFailure> {
+        let changes = changes.into_iter().map(|(key, change)| (key, change.into())).collect();
+        within(self.admin(address).alter_topic_configs(name, changes)).await
+    }
+
+    /// Deletes a topic. Succeeds if it does not exist.
+    pub(crate) async fn delete_topic(&self, address: &str, name: &str) -> Result<(), KafkaFailure> {
+        let results = within(self.admin(address).delete_topics(&[name.to_owned()])).await?;
+        match results.into_iter().next() {
+            Some((_, Err(e))) if e.code != ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => Err(e.into()),
+            _ => Ok(()),
+        }
+    }
+
+    /// See [`AppLibrary::check_partitions`].
+    pub(crate) async fn check_app_partitions(
+        &self,
+        address: &str,
+        library: &dyn AppLibrary,
+        application_id: &str,
+        spec: &serde_json::Value,
+        keeps_state: bool,
+    ) -> Result<Vec<AppProblem>, KafkaFailure> {
+        within(library.check_partitions(&self.admin(address), application_id, spec, keeps_state))
+            .await
+    }
+
+    /// See [`AppLibrary::reset`].
+    pub(crate) async fn reset_app(
+        &self,
+        address: &str,
+        library: &dyn AppLibrary,
+        application_id: &str,
+        versions: &[serde_json::Value],
+    ) -> Result<(), KafkaFailure> {
+        within(library.reset(&self.admin(address), application_id, versions)).await
+    }
+
+    /// Adds a voter to the metadata quorum. Idempotent.
+    pub(crate) async fn add_voter(
+        &self,
+        address: &str,
+        id: i32,
+        directory_id: &str,
+        host: &str,
+        port: u16,
+    ) -> Result<(), KafkaFailure> {
+        let voter = raft_voter(id, directory_id)?;
+        let admin = self.admin(address);
+        let order = admin.add_raft_voter(&voter, host, port);
+        within(unless(order, ErrorCode::DUPLICATE_VOTER)).await
+    }
+
+    /// Removes a voter from the metadata quorum. Idempotent.
+    pub(crate) async fn remove_voter(
+        &self,
+        address: &str,
+        id: i32,
+        directory_id: &str,
+    ) -> Result<(), KafkaFailure> {
+        let voter = raft_voter(id, directory_id)?;
+        let admin = self.admin(address);
+        let order = admin.remove_raft_voter(&voter);
+        within(unless(order, ErrorCode::VOTER_NOT_FOUND)).await
+    }
+
+    async fn overrides(
+        &self,
+        admin: &Admin,
+        names: &[String],
+    ) -> Result<BTreeMap<String, String>, KafkaFailure> {
+        let described = within(admin.describe_topic_configs(names)).await?;
+        let Some((_, entries)) = described.into_iter().next() else { return Ok(BTreeMap::new()) };
+        let own = entries?.into_iter().filter(client::ConfigEntry::is_of_topic);
+        Ok(own.map(|e| (e.name, e.value.unwrap_or_default())).collect())
+    }
+}
+
+/// Counts the partitions of all topics whose names begin with `prefix`.
+pub(crate) async fn partitions(admin: &Admin, prefix: &str) -> Result<i32, KafkaFailure> {
+    let names = within(admin.list_topics()).await?.into_iter().map(|topic| topic.name);
+    let names: Vec<_> = names.filter(|name| name.starts_with(prefix)).collect();
+    let topics = within(admin.describe_topics(&names)).await?;
+    Ok(count(Some(topics.iter().map(|topic| topic.partitions.len()).sum())))
+}
+
+fn count(number: Option<usize>) -> i32 {
+    i32::try_from(number.unwrap_or(0)).unwrap_or(i32::MAX)
+}
+
+/// Runs an operation with a timeout.
+pub(crate) async fn within<T, E: Into<KafkaFailure>>(
+    order: impl Future<Output = Result<T, E>>,
+) -> Result<T, KafkaFailure> {
+    match tokio::time::timeout(ORDER_TIMEOUT, order).await {
+        Ok(result) => result.map_err(Into::into),
+        Err(_) => {
+            Err(KafkaFailure::Later(format!("no answer within {} s", ORDER_TIMEOUT.as_secs())))
+        }
+    }
+}
+
+/// Treats an "already done" error as success.
+async fn unless(
+    order: impl Future<Output = Result<(), ClientError>>,
+    done: ErrorCode,
+) -> Result<(), ClientError> {
+    match order.await {
+        Err(ClientError::Api(error)) if error.code == done => Ok(()),
+        result => result,
+    }
+}
+
+fn raft_voter(id: i32, directory_id: &str) -> Result<RaftVoter, KafkaFailure> {
+    let directory_id = directory_id
+        .parse()
+        .map_err(|_| KafkaFailure::Later(format!("node {id} has not reported its directory id")))?;
+    Ok(RaftVoter { id, directory_id })
+}
+
+/// Returns the result of a single-topic request.
+fn first(results: Vec<(String, Result<(), ApiError>)>) -> Result<(), KafkaFailure> {
+    match results.into_iter().next() {
+        Some((_, result)) => result.map_err(Into::into),
+        None => Err(KafkaFailure::Later("the broker's response is empty".to_owned())),
+    }
+}

@@ -1,0 +1,16 @@
+//! Parses reassignment throttles.
+
+use crds::cluster::resource::Cluster;
+
+use crate::workload::whole_units;
+
+/// Parses the Cluster's reassignment throttle in bytes per second.
+pub(crate) fn of_cluster(object: &Cluster) -> Result<Option<u64>, String> {
+    let given = object.spec.rebalance.as_ref().and_then(|r| r.bandwidth.as_deref());
+    given.map(bytes_per_second).transpose()
+}
+
+pub(crate) fn bytes_per_second(text: &str) -> Result<u64, String> {
+    let read = whole_units(text).filter(|bytes| i64::try_from(*bytes).is_ok());
+    read.ok_or_else(|| format!("is {text}: expected bytes per second, such as 50Mi"))
+}

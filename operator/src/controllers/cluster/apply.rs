@@ -1,0 +1,112 @@
+//! Step four: applies the objects that pods depend on. [`super::execute`] applies StatefulSets one
+//! at a time.
+
+use crds::cluster::resource::Cluster;
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::{ConfigMap, Node, Pod};
+use kube::{Api, Resource as _, ResourceExt};
+
+use super::build::Children;
+use super::claims::{self, Refused};
+use super::dereference::Live;
+use super::update_strategy;
+use super::validate::Wanted;
+use crate::cluster_info::identity::Identity;
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::labels::ZONE;
+use crate::names::cluster as names;
+use crate::reconciler::Reconciled as _;
+use crate::reconciler::children::scale;
+use crate::reconciler::context::Context;
+use crate::workload::IMAGE_FROM;
+
+/// Writes the identity ConfigMap and returns it, unless it was just deleted. This must precede all
+/// other changes, including when the cluster is bootstrapped again.
+pub(crate) async fn write_identity(
+    ctx: &Context,
+    wanted: &Wanted,
+    live: &Live,
+) -> Result<Option<ConfigMap>, ApiFailure> {
+    let Some(identity) = wanted.identity() else { return Ok(None) };
+    let identity = Identity { noted: wanted.noted.clone(), ..identity.clone() };
+    match &live.identity {
+        Some(there) => api::set_data(&ctx.client, there, &identity.changes(there)).await,
+        None => {
+            let object = identity.config_map(&wanted.name, &wanted.namespace);
+            api::create(&ctx.client, Cluster::MANAGER, &object).await.map(Some)
+        }
+    }
+}
+
+/// Applies everything except StatefulSets. Returns a claim that failed to apply, if any.
+pub(crate) async fn apply(
+    ctx: &Context,
+    live: &Live,
+    children: Children,
+) -> Result<Option<Refused>, ApiFailure> {
+    children.shared.apply(ctx, Cluster::MANAGER).await?;
+    Ok(claims::apply(ctx, live, children.claims).await)
+}
+
+/// Reverts hibernation and manual scaling of the brokers' StatefulSets. A second pod would share
+/// the volume.
+pub(crate) async fn repair_replicas(ctx: &Context, object: &Cluster, live: &Live) {
+    let owner = names::labels(&object.name_any()).owned_by(object.controller_owner_ref(&()));
+    for set in &live.sets {
+        if owner.owns(set)
+            && let Err(error) = scale(&ctx.client, set, 1).await
+        {
+            tracing::warn!(set = set.name_any(), %error, "failed to correct a StatefulSet");
+        }
+    }
+}
+
+/// Repairs the non-template fields of StatefulSets, which are otherwise applied only on restart:
+/// the owner (removed by `--cascade=orphan`), the explicit-image marker and the update strategy.
+pub(crate) async fn repair_sets(ctx: &Context, wanted: &Wanted, live: &Live) {
+    for set in &live.sets {
+        if api::is_deleted(set) {
+            continue;
+        }
+        if let Err(error) = mend(ctx, wanted, set).await {
+            tracing::warn!(set = set.name_any(), %error, "failed to correct a StatefulSet");
+        }
+    }
+}
+
+async fn mend(ctx: &Context, wanted: &Wanted, set: &StatefulSet) -> Result<(), ApiFailure> {
+    api::adopt(&ctx.client, set, &wanted.as_owner()).await?;
+    update_strategy::end(&ctx.client, set).await?;
+    let name = set.name_any();
+    let broker = wanted.brokers.iter().find(|b| names::broker(&wanted.name, b.id) == name);
+    match broker {
+        Some(broker) if broker.image.is_misnoted(set) => {
+            api::annotate(&ctx.client, set, IMAGE_FROM, broker.image.source()).await
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Copies each node's zone to its broker pod, where a starting broker waits for it as its rack. An
+/// unreadable zone only disables rack awareness.
+pub(crate) async fn copy_zones(ctx: &Context, live: &Live) {
+    for pod in &live.pods {
+        let known = pod.metadata.labels.as_ref().is_some_and(|l| l.contains_key(ZONE));
+        let node = pod.spec.as_ref().and_then(|s| s.node_name.as_deref());
+        let (false, Some(node)) = (known || api::is_deleted(pod), node) else { continue };
+        if let Err(error) = copy_zone(ctx, pod, node).await {
+            tracing::debug!(pod = pod.name_any(), node, %error, "failed to copy a node's zone to a pod");
+        }
+    }
+}
+
+async fn copy_zone(ctx: &Context, pod: &Pod, node: &str) -> Result<(), ApiFailure> {
+    let zone = match Api::<Node>::all(ctx.client.clone()).get_opt(node).await {
+        Ok(found) => found.and_then(|mut node| node.labels_mut().remove(ZONE)),
+        // A namespace-scoped operator cannot read nodes.
+        Err(kube::Error::Api(status)) if status.code == 403 => None,
+        Err(error) => return Err(ApiFailure::new(format!("read Node {node}"), error)),
+    };
+    // An empty label unblocks the broker and prevents further node lookups.
+    api::label(&ctx.client, pod, ZONE, zone.as_deref().unwrap_or_default()).await
+}

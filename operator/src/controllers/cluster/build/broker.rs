@@ -1,0 +1,200 @@
+//! A node's single-pod StatefulSet.
+
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::{PodTemplateSpec, ResourceRequirements, Volume};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelectorRequirement;
+
+use super::super::pools::PoolSettings;
+use super::super::validate::{Broker, Wanted};
+use super::super::{joining, security};
+use super::shared::FILE;
+use super::storage;
+use crate::cluster_info::identity;
+use crate::cluster_info::members::{Member, POOL};
+use crate::kubernetes::labels::{BROKER_ID, CONFIG_HASH, Map, RESTART, SPEC_HASH};
+use crate::names::cluster as names;
+use crate::workload::{
+    self, ADMIN_PORT, CONFIG_DIR, DATA_DIR, KAFKA_PORT, PodPlan, Probes, StatefulSetPlan,
+    config_volume, hash, labels_volume, mount, properties, same_resources,
+};
+
+/// Mount path of the pod's labels.
+const POD_DIR: &str = "/etc/vltava-pod";
+const LABELS_FILE: &str = "labels";
+/// Grace period for transferring leadership and flushing logs.
+const GRACE_S: i64 = 60;
+
+pub(super) fn stateful_set(wanted: &Wanted, broker: &Broker) -> StatefulSet {
+    let properties = &*hashed_properties(wanted);
+    let labels = names::labels(&wanted.name);
+    let mut meta = labels.meta(
+        names::broker(&wanted.name, broker.id),
+        &wanted.namespace,
+        wanted.owner.clone(),
+    );
+    meta.labels.get_or_insert_default().extend(node_labels(wanted, broker.id));
+    let mut selector = labels.selector();
+    selector.extend(id_label(broker.id));
+    let hash = spec_hash(wanted, broker, properties);
+    let annotations = broker.image.annotation().into_iter().chain([(SPEC_HASH.to_owned(), hash)]);
+    meta.annotations = Some(annotations.collect());
+    let is_controller = wanted.members().is_controller(broker.id);
+    let labels = if is_controller { names::controller_labels(&wanted.name) } else { labels };
+    let mut mounts = storage::mounts(wanted, broker.id);
+    mounts.extend([mount("config", CONFIG_DIR, true), mount("pod", POD_DIR, true)]);
+    let mut pod = PodPlan {
+        labels,
+        extra_labels: node_labels(wanted, broker.id),
+        annotations: wanted.restart.iter().map(|at| (RESTART.to_owned(), at.clone())).collect(),
+        config_hash: hash::of([properties]),
+        service_account: names::common(&wanted.name),
+        container: labels.component,
+        image: broker.image.name.clone(),
+        args: args(wanted, broker),
+        env: vec![joining::variable(&wanted.name)],
+        ports: vec![("kafka", KAFKA_PORT), ("admin", ADMIN_PORT)],
+        probes: Probes { port: ADMIN_PORT, live: "/livez", ready: "/readyz" },
+        resources: resources(wanted, broker),
+        volumes: volumes(wanted, broker),
+        mounts,
+        grace_s: GRACE_S,
+        apart: true,
+        last_words: true,
+    };
+    security::add_to_pod(&mut pod, wanted, broker.id);
+    let mut template = pod.template();
+    if !wanted.members().is_empty() {
+        spread_within_pool(&mut template, wanted.members().get(broker.id));
+    }
+    let plan = StatefulSetPlan {
+        meta,
+        selector,
+        replicas: 1,
+        service: names::headless(&wanted.name),
+        template: settings(wanted, broker).pod.added_to(template),
+        claims: Vec::new(),
+        delete_claims: false,
+    };
+    plan.object()
+}
+
+fn id_label(id: i32) -> Map {
+    Map::from([(BROKER_ID.to_owned(), id.to_string())])
+}
+
+/// Returns the labels that identify a node and its pool.
+pub(super) fn node_labels(wanted: &Wanted, id: i32) -> Map {
+    let mut labels = id_label(id);
+    labels.extend(wanted.members().get(id).into_iter().flat_map(Member::labels));
+    labels
+}
+
+/// Returns a node's settings, or those of `spec.brokers` if its pool was removed from the spec.
+fn settings<'a>(wanted: &'a Wanted, broker: &Broker) -> &'a PoolSettings {
+    wanted.pool(broker.id).unwrap_or(&wanted.pools.default)
+}
+
+/// Limits the default zone spreading to the pod's pool. Otherwise, two controllers in one zone and
+/// two brokers in another would count as balanced. Pods of all pools still avoid each other's
+/// hosts.
+fn spread_within_pool(template: &mut PodTemplateSpec, member: Option<&Member>) {
+    let Some(pod) = &mut template.spec else { return };
+    let same_pool = LabelSelectorRequirement {
+        key: POOL.to_owned(),
+        operator: if member.is_some() { "In" } else { "DoesNotExist" }.to_owned(),
+        values: member.map(|member| vec![member.pool.clone()]),
+    };
+    let constraints = pod.topology_spread_constraints.iter_mut().flatten();
+    for selector in constraints.filter_map(|constraint| constraint.label_selector.as_mut()) {
+        selector.match_expressions = Some(vec![same_pool.clone()]);
+    }
+}
+
+fn args(wanted: &Wanted, broker: &Broker) -> Vec<String> {
+    let host = names::host(&wanted.name, broker.id, &wanted.namespace);
+    let mut args = vec![
+        "broker".to_owned(),
+        format!("--node-id={}", broker.id),
+        format!("--data-dir={DATA_DIR}/data"),
+        format!("--listen=0.0.0.0:{KAFKA_PORT}"),
+        format!("--advertise={host}:{KAFKA_PORT}"),
+        format!("--admin-listen=0.0.0.0:{ADMIN_PORT}"),
+        format!("--config={CONFIG_DIR}/{FILE}"),
+        format!("--rack-from={POD_DIR}/{LABELS_FILE}"),
+    ];
+    if let Some(identity) = wanted.identity() {
+        let controllers = &wanted.listed_controllers;
+        args.extend(identity.args(&wanted.name, &wanted.namespace, broker.id, controllers));
+    }
+    // Brokers keep both roles, so that votes can move to and from them without a restart.
+    if wanted.members().is_controller(broker.id) {
+        args.push("--set=process.roles=controller".to_owned());
+    }
+    args.extend(storage::log_dirs(wanted, broker.id));
+    args
+}
+
+fn resources(wanted: &Wanted, broker: &Broker) -> ResourceRequirements {
+    workload::resources(settings(wanted, broker).resources.as_ref(), ["100m", "256Mi"], "1Gi")
+}
+
+/// Hashes the user settings that require a restart. Template changes from operator upgrades wait
+/// for the next user-triggered restart.
+fn spec_hash(wanted: &Wanted, broker: &Broker, properties: &str) -> String {
+    let resources = serde_json::to_string(&resources(wanted, broker)).unwrap_or_default();
+    let security = security::args(wanted, broker.id);
+    let parts = [properties, &broker.image.name, &resources];
+    let pod = settings(wanted, broker).pod.fingerprint();
+    hash::of(parts.into_iter().chain(security.iter().chain(&pod).map(String::as_str)))
+}
+
+fn hashed_properties(wanted: &Wanted) -> String {
+    properties::trimmed(&wanted.run_time.hashed(&wanted.config))
+}
+
+/// Returns whether a StatefulSet matches the spec.
+pub(crate) fn is_current(wanted: &Wanted, broker: &Broker, set: &StatefulSet) -> bool {
+    if !is_restarted(wanted, set) || !reaches_controllers(wanted, set) {
+        return false;
+    }
+    let (properties, resources) = (hashed_properties(wanted), resources(wanted, broker));
+    if let Some(hash) = set.metadata.annotations.as_ref().and_then(|a| a.get(SPEC_HASH)) {
+        return *hash == spec_hash(wanted, broker, &properties);
+    }
+    // The StatefulSet predates the hash.
+    let Some(template) = set.spec.as_ref().map(|s| &s.template) else { return false };
+    let annotations = template.metadata.as_ref().and_then(|m| m.annotations.as_ref());
+    let container = template.spec.as_ref().and_then(|s| s.containers.first());
+    security::args(wanted, broker.id).is_empty()
+        && settings(wanted, broker).pod.fingerprint().is_none()
+        && annotations.and_then(|a| a.get(CONFIG_HASH)) == Some(&hash::of([properties.as_str()]))
+        && container.is_some_and(|c| {
+            c.image.as_deref() == Some(&broker.image.name)
+                && same_resources(&resources, &c.resources.clone().unwrap_or_default())
+        })
+}
+
+/// Returns whether the node has the addresses of all desired controllers. They are not hashed, so
+/// that removing a controller restarts nothing.
+fn reaches_controllers(wanted: &Wanted, set: &StatefulSet) -> bool {
+    let pod = set.spec.as_ref().and_then(|spec| spec.template.spec.as_ref());
+    !wanted.noted.founded
+        || wanted.controller_ids().into_iter().all(|id| identity::has_address(pod, id))
+}
+
+/// Returns whether the broker has restarted since the last restart request.
+fn is_restarted(wanted: &Wanted, set: &StatefulSet) -> bool {
+    let template = set.spec.as_ref().and_then(|spec| spec.template.metadata.as_ref());
+    let restarted = template.and_then(|metadata| metadata.annotations.as_ref()?.get(RESTART));
+    wanted.restart.is_none() || restarted == wanted.restart.as_ref()
+}
+
+fn volumes(wanted: &Wanted, broker: &Broker) -> Vec<Volume> {
+    let mut volumes = storage::volumes(wanted, broker.id);
+    volumes.extend([
+        config_volume("config", names::config_map(&wanted.name)),
+        // Includes the zone, which the operator copies because brokers cannot read nodes.
+        labels_volume("pod", LABELS_FILE),
+    ]);
+    volumes
+}

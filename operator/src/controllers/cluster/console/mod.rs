@@ -1,0 +1,169 @@
+//! `spec.console`: one `vltava console` pod. Failures here never block the brokers.
+//!
+//! The pod has no credentials for Kafka or Kubernetes. It learns about the cluster's resources from
+//! a ConfigMap, and listens only on loopback unless the brokers require authentication.
+
+mod build;
+mod login;
+mod resources;
+
+use std::time::Duration;
+
+use crds::Reason;
+use crds::cluster::console::{Console, ConsoleStatus};
+use crds::cluster::resource::{Cluster, ClusterStatus};
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::{ConfigMap, Pod, Secret, Service};
+use k8s_openapi::api::networking::v1::NetworkPolicy;
+use kube::{Resource as _, ResourceExt as _};
+
+use super::status::noting;
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::ownership::Owner;
+use crate::names::console as names;
+use crate::reconciler::children::apply_set;
+use crate::reconciler::context::Context;
+use crate::reconciler::diagnosis::{self, Suspect};
+use crate::reconciler::{Outcome, Reconciled as _, stuck_pods};
+use crate::workload::{PodExtras, pods_verdict, set_state};
+
+/// Poll interval during changes. StatefulSet events usually arrive sooner.
+const POLL: Duration = Duration::from_secs(5);
+
+/// Reconciles the console and adds the result to the brokers' outcome.
+pub(super) async fn reconcile(
+    cluster: &Cluster,
+    ctx: &Context,
+    outcome: Outcome<ClusterStatus>,
+) -> Outcome<ClusterStatus> {
+    let Outcome::Found { mut verdict, mut status, mut again } = outcome else { return outcome };
+    let before = cluster.status.as_ref().and_then(|status| status.console.clone());
+    let is_known = cluster.spec.console.is_some() || before.is_some();
+    let mut shown = before.unwrap_or_default();
+    let pass = Pass::new(cluster, ctx);
+    let found = match &cluster.spec.console {
+        Some(spec) => pass.deploy(spec, &status, &mut shown).await.map(Some),
+        None => pass.remove(is_known).await,
+    };
+    status.console = None;
+    if let Some(found) = found.unwrap_or_else(|failure| is_known.then(|| failure.verdict())) {
+        shown.ready = matches!(found, Verdict::Ready(..));
+        found.message().clone_into(&mut shown.message);
+        let note = (!shown.ready).then(|| format!("the console is not ready: {}", shown.message));
+        verdict = noting(note, verdict);
+        if matches!(found, Verdict::Working(..)) {
+            again = Some(again.map_or(POLL, |again| again.min(POLL)));
+        }
+        status.console = Some(shown);
+    }
+    Outcome::Found { verdict, status, again }
+}
+
+/// One reconcile of a cluster's console.
+struct Pass<'a> {
+    ctx: &'a Context,
+    cluster: &'a Cluster,
+    name: String,
+    namespace: String,
+    owner: Owner,
+}
+
+impl<'a> Pass<'a> {
+    fn new(cluster: &'a Cluster, ctx: &'a Context) -> Self {
+        let (name, namespace) = (cluster.name_any(), cluster.namespace().unwrap_or_default());
+        let owner = names::labels(&name).owned_by(cluster.controller_owner_ref(&()));
+        Self { ctx, cluster, name, namespace, owner }
+    }
+
+    async fn deploy(
+        &self,
+        spec: &Console,
+        status: &ClusterStatus,
+        shown: &mut ConsoleStatus,
+    ) -> Result<Verdict, ApiFailure> {
+        let Self { ctx, cluster, name, namespace, owner } = self;
+        let (client, common) = (&ctx.client, names::common(name));
+        let extras = match PodExtras::with_shared_account("spec.console.pod", spec.pod.as_ref()) {
+            Ok(extras) => extras,
+            Err(verdict) => return Ok(verdict),
+        };
+        let live = api::get_owned::<StatefulSet>(client, owner, namespace, &common).await?;
+        // Until a broker is ready, the status may not show that authentication is required.
+        if status.ready_replicas == 0 && (live.is_none() || status.security.is_none()) {
+            return Ok(Verdict::working(Reason::ClusterNotReady, "waiting for the brokers"));
+        }
+        let login = match login::prepare(ctx, cluster, owner, status).await? {
+            Ok(login) => login,
+            Err(verdict) => return Ok(verdict),
+        };
+        let resources = resources::collect(ctx, name, namespace, login.is_some()).await?;
+        api::apply(client, Cluster::MANAGER, &build::config_map(cluster, resources.text)).await?;
+        if let Some(login) = &login {
+            api::apply(client, Cluster::MANAGER, &login.secret).await?;
+            api::apply(client, Cluster::MANAGER, &build::policy(cluster, &ctx.config)).await?;
+            api::apply(client, Cluster::MANAGER, &build::service(cluster)).await?;
+        }
+        let set = build::stateful_set(
+            cluster,
+            (spec, &extras),
+            login.as_ref(),
+            live.as_ref(),
+            &ctx.config,
+        );
+        let set = apply_set(ctx, Cluster::MANAGER, &set).await?;
+        shown.url = login.is_some().then(|| names::url(name, namespace));
+
+        let pods = self.pods().await?;
+        stuck_pods::delete(ctx, namespace, &[&set], &pods).await?;
+        if let Some(verdict) =
+            pods_verdict("pods", &[format!("{common}-0")], &pods, set_state(&set))
+        {
+            let suspect = pods.is_empty().then(|| Suspect::stateful_set(&common));
+            return Ok(diagnosis::explain(ctx, namespace, suspect, verdict).await);
+        }
+        if login.is_none() {
+            self.unexpose().await?;
+        }
+        let omitted = resources.omitted;
+        let note = (omitted > 0)
+            .then(|| format!("{omitted} resources exceed its ConfigMap and appear as unmanaged"));
+        Ok(noting(note, Verdict::ready(format!("open it with `kubectl vltava console {name}`"))))
+    }
+
+    /// Deletes the console. Returns `None` once nothing is left.
+    async fn remove(&self, is_known: bool) -> Result<Option<Verdict>, ApiFailure> {
+        let common = names::common(&self.name);
+        if self.delete::<StatefulSet>(&common).await?
+            || (is_known && !self.pods().await?.is_empty())
+        {
+            return Ok(Some(Verdict::working(Reason::Deleting, "it is being removed")));
+        }
+        if is_known {
+            self.delete::<ConfigMap>(&common).await?;
+            self.unexpose().await?;
+        }
+        Ok(None)
+    }
+
+    /// Deletes the objects for network access. No pod may still listen on the network.
+    async fn unexpose(&self) -> Result<(), ApiFailure> {
+        self.delete::<Service>(&names::common(&self.name)).await?;
+        self.delete::<NetworkPolicy>(&names::common(&self.name)).await?;
+        self.delete::<Secret>(&names::secret(&self.name)).await.map(drop)
+    }
+
+    /// Deletes an object if the console owns it, and returns whether it does.
+    async fn delete<K: api::Namespaced>(&self, name: &str) -> Result<bool, ApiFailure> {
+        match api::get::<K>(&self.ctx.client, &self.namespace, name).await? {
+            Some(object) if self.owner.owns(&object) => {
+                api::delete(&self.ctx.client, &object).await.map(|()| true)
+            }
+            _ => Ok(false),
+        }
+    }
+
+    async fn pods(&self) -> Result<Vec<Pod>, ApiFailure> {
+        api::list(&self.ctx.client, &self.namespace, &names::labels(&self.name).query()).await
+    }
+}

@@ -1,0 +1,91 @@
+//! Keys of `spec.config` that change without a restart, as cluster-wide dynamic defaults.
+//!
+//! Keys present at the last config restart are in the brokers' file, and removing them requires a
+//! restart. Later keys exist only as dynamic defaults. The [`Record`] tracks both, and which
+//! defaults the operator owns. It is stored with the cluster's identity before the brokers are
+//! updated.
+
+mod keys;
+mod record;
+
+use std::time::Duration;
+
+use client::ConfigOp;
+use crds::Reason;
+use k8s_openapi::api::core::v1::ConfigMap;
+
+pub(super) use self::record::Record;
+use super::dereference::Live;
+use super::validate::Wanted;
+use crate::clients::kafka::KafkaFailure;
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::conditions::Verdict;
+use crate::names::cluster as names;
+use crate::reconciler::context::Context;
+use crate::workload::{PodState, pod_state};
+
+/// Key of the record in the ConfigMap of the cluster's identity.
+const KEY: &str = "runTimeConfigs";
+/// Broker timeout. Kept short, since the rest of the reconcile may be needed to repair them.
+const TIMEOUT: Duration = Duration::from_secs(3);
+
+pub(super) fn read(live: &Live) -> Option<Record> {
+    serde_json::from_str(live.identity.as_ref()?.data.as_ref()?.get(KEY)?).ok()
+}
+
+/// Writes the record if it changed, and then returns the updated ConfigMap.
+pub(super) async fn write(
+    ctx: &Context,
+    live: &Live,
+    record: &Record,
+) -> Result<Option<ConfigMap>, ApiFailure> {
+    let Some(there) = live.identity.as_ref().filter(|_| read(live).as_ref() != Some(record)) else {
+        return Ok(None);
+    };
+    let changes = [(KEY.to_owned(), serde_json::to_string(record).ok())].into();
+    api::set_data(&ctx.client, there, &changes).await
+}
+
+/// Syncs dynamic defaults with the spec, even while some brokers are down. Deletes them only if
+/// `is_settled`, since the underlying static values may be stale during a rolling update. Returns a
+/// verdict if they still differ.
+pub(super) async fn apply(
+    ctx: &Context,
+    (wanted, live): (&Wanted, &Live),
+    is_settled: bool,
+) -> Result<Option<Verdict>, ApiFailure> {
+    let serves = live.pods.iter().any(|pod| pod_state(pod) == PodState::Ready);
+    if !wanted.run_time.has_defaults() || !serves {
+        return Ok(None);
+    }
+    let admin = ctx.kafka.admin(&names::bootstrap(&wanted.name, &wanted.namespace));
+    let ask = async {
+        let there = admin.default_broker_configs().await?;
+        let plan = wanted.run_time.plan(&there, is_settled);
+        if !plan.changes.is_empty() {
+            let keys: Vec<_> = plan.changes.iter().map(|(key, _)| key).collect();
+            tracing::info!(cluster = wanted.name, ?keys, "changing broker configs at run time");
+            let change = |(key, value): &(String, Option<String>)| {
+                (key.clone(), value.clone().map_or(ConfigOp::Delete, ConfigOp::Set))
+            };
+            admin.alter_default_broker_configs(plan.changes.iter().map(change).collect()).await?;
+        }
+        Ok(plan)
+    };
+    let silent = |_| Err(KafkaFailure::Later("the brokers do not answer".to_owned()));
+    Ok(match tokio::time::timeout(TIMEOUT, ask).await.unwrap_or_else(silent) {
+        Ok(plan) => {
+            write(ctx, live, &plan.then).await?;
+            plan.verdict()
+        }
+        Err(KafkaFailure::Refused(text)) => Some(Verdict::stalled(
+            Reason::BrokerRefused,
+            format!(
+                "the brokers rejected spec.config, and keep their previous configuration: {text}"
+            ),
+        )),
+        Err(KafkaFailure::Later(text)) => {
+            Some(Verdict::working(Reason::Applying, format!("spec.config is being set: {text}")))
+        }
+    })
+}

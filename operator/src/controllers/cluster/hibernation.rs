@@ -1,0 +1,83 @@
+//! `spec.hibernate`: stops a cluster's pods and keeps all other objects.
+//!
+//! No code is needed to wake a cluster, because an ordinary reconcile reverts the scaling.
+
+use crds::Reason;
+use crds::cluster::resource::{Cluster, ClusterStatus};
+use k8s_openapi::api::apps::v1::StatefulSet;
+use kube::{Resource as _, ResourceExt as _};
+
+use super::dereference::Live;
+use super::{POLL, RESYNC, status};
+use crate::cluster_info::members::POOL;
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::conditions::Verdict;
+use crate::names::cluster as names;
+use crate::reconciler::Outcome;
+use crate::reconciler::children::scale;
+use crate::reconciler::context::Context;
+
+/// Returns whether the brokers are stopped or may stop now. An operation in progress finishes
+/// first. A terminating claim would be deleted with its pod.
+pub(super) fn may_stop(live: &Live) -> bool {
+    let is_stopped =
+        |set: &StatefulSet| set.spec.as_ref().and_then(|spec| spec.replicas) == Some(0);
+    live.sets.iter().all(is_stopped)
+        || (live.status.scaling.is_none() && !live.claims.iter().any(api::is_deleted))
+}
+
+pub(super) async fn reconcile(
+    object: &Cluster,
+    ctx: &Context,
+    live: &Live,
+) -> Result<Outcome<ClusterStatus>, ApiFailure> {
+    let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
+    if let Err(why) = ctx.may_act(&namespace).await? {
+        let verdict = Verdict::working(Reason::Applying, why);
+        return Ok(Outcome::Found { verdict, status: live.status.clone(), again: Some(POLL) });
+    }
+    for labels in [
+        crate::names::console::labels(&name),
+        crate::names::rest_proxy::labels(&name),
+        names::labels(&name),
+    ] {
+        let owner = labels.owned_by(object.controller_owner_ref(&()));
+        let sets = api::list::<StatefulSet>(&ctx.client, &namespace, &labels.query()).await?;
+        for set in sets.iter().filter(|set| owner.owns(*set)) {
+            scale(&ctx.client, set, 0).await?;
+        }
+    }
+    let (verdict, again) = if live.pods.is_empty() {
+        (Verdict::ready("hibernated; set spec.hibernate to false to start the brokers"), RESYNC)
+    } else {
+        (Verdict::working(Reason::Applying, "hibernating: the brokers are stopping"), POLL)
+    };
+    Ok(Outcome::Found { verdict, status: stopped(live), again: Some(again) })
+}
+
+/// Amends the outcome of an ordinary reconcile that ran because the brokers could not stop yet.
+pub(super) fn report_delay(outcome: &mut Outcome<ClusterStatus>) {
+    let Outcome::Found { verdict, again, .. } = outcome else { return };
+    let text = format!("hibernation waits: {}", verdict.message());
+    *verdict = match *verdict {
+        Verdict::Ready(..) => Verdict::working(Reason::Applying, text),
+        Verdict::Working(reason, _) => Verdict::working(reason, text),
+        Verdict::Stalled(reason, _) => Verdict::stalled(reason, text),
+    };
+    *again = Some(again.map_or(POLL, |again| again.min(POLL)));
+}
+
+/// Returns the last status, with every component marked as stopped.
+fn stopped(live: &Live) -> ClusterStatus {
+    let mut status = live.status.clone();
+    status::refresh_readiness(&mut status, live);
+    let outside_pools = live.pods.iter().filter(|pod| !pod.labels().contains_key(POOL));
+    status.replicas = i32::try_from(outside_pools.count()).unwrap_or(i32::MAX);
+    if let Some(proxy) = &mut status.rest_proxy {
+        (proxy.ready, proxy.ready_replicas, proxy.message) = (false, 0, "hibernated".to_owned());
+    }
+    if let Some(console) = &mut status.console {
+        (console.ready, console.message) = (false, "hibernated".to_owned());
+    }
+    status
+}

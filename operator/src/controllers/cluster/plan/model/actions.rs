@@ -1,0 +1,300 @@
+//! Applies planned actions to the model.
+//!
+//! Simulated broker commands.
+//!
+//! Simulated reassignments.
+//!
+//! Simulated volume deletion and recreation.
+
+use std::collections::BTreeMap;
+
+use super::super::{Action, Request};
+use super::{Claim, Pod, World};
+use crate::clients::safety::{Copies, Done, MovesAnswer, Obstacle, Order, SafetyFailure};
+
+/// Number of reconciles that a pod takes to start.
+pub(super) const START: u8 = 2;
+
+pub(super) fn sum(ids: &[i32], of: &BTreeMap<i32, u64>) -> u64 {
+    ids.iter().filter_map(|id| of.get(id)).sum()
+}
+
+impl World {
+    fn start(&mut self, id: i32) {
+        assert!(!self.ending.contains_key(&id), "{id} is made while its predecessor ends");
+        let crashing = self.bad.contains(&self.version);
+        let claim = self.volumes.entry(id).or_default();
+        let holds = !claim.lost && !claim.deleted;
+        self.load.entry(id).or_default();
+        let joins = self.names_others_to(id);
+        let nodes = self.wanted().into_iter().chain(self.ids());
+        let addresses = nodes.filter(|id| self.is_controller(*id)).collect();
+        self.pods.insert(
+            id,
+            Pod {
+                version: self.version,
+                addresses,
+                in_turn: true,
+                outdated: false,
+                starting: START,
+                crashing,
+                recovering: false,
+                evicted: false,
+                holds,
+                joins,
+                given_up: false,
+            },
+        );
+    }
+
+    /// Executes an action, or only its first half.
+    pub(super) fn perform(&mut self, action: &Action, half: bool) -> Result<Done, SafetyFailure> {
+        match action {
+            Action::Intend(_) => {}
+            Action::Create(ids) => {
+                let ids = if half { &ids[..1] } else { ids };
+                ids.iter().for_each(|id| self.start(*id));
+            }
+            Action::Replace(ids) => {
+                let others = self.down().into_iter().filter(|other| !ids.contains(other)).count();
+                let works = ids.iter().any(|id| !self.down().contains(id));
+                assert!(!works || others == 0, "{ids:?} are restarted while another is down");
+                let zone = |id: &i32| self.zones.get(id);
+                let one_zone = ids.iter().all(|id| zone(id).is_some() && zone(id) == zone(&ids[0]));
+                assert!(ids.len() <= self.together && (ids.len() == 1 || one_zone), "{ids:?}");
+                assert!(ids.len() == 1 || self.majority_without(ids), "{ids:?} take the quorum");
+                assert!(
+                    ids.len() == 1 || !ids.contains(&self.leader),
+                    "{ids:?} take the controller"
+                );
+                let ids = if half { &ids[..1] } else { ids };
+                let names: Vec<_> = ids.iter().map(ToString::to_string).collect();
+                self.log.push(format!("restart {}", names.join("+")));
+                ids.iter().for_each(|id| self.start(*id));
+            }
+            Action::Order(order) => return self.order(order),
+            Action::Retire(id) => {
+                assert!(!self.voters.contains(id), "{id} still votes");
+                self.order(&Order::Unregister(*id))?;
+                if half {
+                    return Ok(Done::Done);
+                }
+                self.pods.remove(id).expect("it is there");
+                self.behind.remove(id);
+                self.ending.insert(*id, START);
+                self.log.push(format!("remove {id}"));
+            }
+            Action::Empty { id, claim_uid, anew } => {
+                self.founded &= !anew;
+                if *anew && self.volumes[id].gone {
+                    self.start_over(*id);
+                } else {
+                    self.empty(*id, claim_uid, half);
+                }
+            }
+            Action::Forget { id, delete_volume } => {
+                assert!(!self.pods.contains_key(id) && !self.ending.contains_key(id));
+                self.order(&Order::Unregister(*id))?;
+                if *delete_volume && !half {
+                    self.volumes.remove(id);
+                }
+            }
+        }
+        Ok(Done::Done)
+    }
+
+    pub(super) fn order(&mut self, order: &Order) -> Result<Done, SafetyFailure> {
+        if self.silent {
+            return Err(SafetyFailure::Unknown("no answer".into()));
+        }
+        match order {
+            Order::Evacuate(ids) => {
+                let others: Vec<i32> =
+                    self.registered_brokers().into_iter().filter(|id| !ids.contains(id)).collect();
+                return Ok(Done::Moves(self.shift(ids, &others)));
+            }
+            Order::Spread => {
+                let all = self.registered_brokers();
+                return Ok(Done::Moves(self.shift(&all, &all)));
+            }
+            // These are issued for evictions and before moves, not by the plan.
+            Order::Drain(_) | Order::Limit(_) => {}
+            Order::RaiseFeatures if self.rejects_features => {
+                return Err(SafetyFailure::Refused("a broker does not support it".into()));
+            }
+            Order::RaiseFeatures => {
+                let version = self.pods[&self.leader].version;
+                assert!(!self.keep_features, "features are to stay as they are");
+                assert!(self.pods.values().all(|pod| pod.version == version), "not all can");
+                self.features = version;
+            }
+            Order::Resize { topic, replicas } => {
+                let there = self.registered_brokers().len();
+                let copies = usize::try_from(*replicas).unwrap();
+                if self.blocked.as_ref() == Some(topic) {
+                    return Err(SafetyFailure::Refused(format!("{topic} needs two copies")));
+                }
+                if copies > there {
+                    return Err(SafetyFailure::Refused(format!("there are {there} brokers")));
+                }
+                self.log.push(format!("{topic}: {copies}"));
+                self.own_topics.insert(topic.clone(), Copies { fewest: copies, most: copies });
+                return Ok(Done::Moves(MovesAnswer {
+                    planned: 1,
+                    moving: 1,
+                    left: 1,
+                    bytes_left: 0,
+                    blocked: Vec::new(),
+                }));
+            }
+            Order::StopMoves(ids) => self.log.push(format!("stop {ids:?}")),
+            Order::AddVoter { .. } if self.no_votes => {
+                return Err(SafetyFailure::Refused("it has not caught up".into()));
+            }
+            Order::AddVoter { id, directory_id } => {
+                let generation = self.volumes[id].generation;
+                assert_eq!(*directory_id, format!("disk-{id}-{generation}"), "it is no more");
+                assert!(self.pods.contains_key(id), "a broker that is not there votes");
+                assert!(!self.voters.contains(id), "it votes already");
+                assert!(!self.is_controller(*id) || self.is_reachable(*id), "{id} has no address");
+                self.voters.insert(*id);
+            }
+            Order::RemoveVoter { id, .. } => {
+                let had_majority = self.majority_without(&self.down());
+                self.voters.remove(id);
+                self.lost.remove(id);
+                assert!(!self.voters.is_empty(), "there are no voters");
+                let has_majority = self.majority_without(&self.down());
+                assert!(has_majority || !had_majority, "removing {id} costs the majority");
+                if self.leader == *id {
+                    let fit = self.voters.difference(&self.lost).next();
+                    self.leader = *fit.expect("no voter can lead");
+                }
+            }
+            Order::Unregister(id) => {
+                if self.load.get(id).is_some_and(|load| *load > 0) {
+                    return Err(SafetyFailure::Refused("replicas are left".into()));
+                }
+                self.registered.remove(id);
+            }
+        }
+        Ok(Done::Done)
+    }
+
+    /// Replicas of a broker that others can copy.
+    fn movable(&self, id: i32) -> u64 {
+        let has = |of: &BTreeMap<i32, u64>| of.get(&id).copied().unwrap_or(0);
+        has(&self.load).saturating_sub(has(&self.unelectable))
+    }
+
+    /// Moves at most two replicas from one set of brokers to the emptiest other.
+    pub(super) fn shift(&mut self, from: &[i32], to: &[i32]) -> MovesAnswer {
+        let (from, out_of_reach): (Vec<i32>, Vec<i32>) =
+            from.iter().partition(|id| !self.is_out_of_reach(**id));
+        let from = from.as_slice();
+        // These moves never finish.
+        let mut moving = sum(&out_of_reach, &self.load);
+        if self.blocked.is_none() {
+            for _ in 0..2 {
+                let source = from.iter().copied().max_by_key(|id| self.movable(*id));
+                let target = to.iter().copied().min_by_key(|id| self.load.get(id).copied());
+                let (Some(source), Some(target)) = (source, target) else { break };
+                let excess = self.movable(source);
+                let spare = self.load.get(&target).copied().unwrap_or(0);
+                if excess == 0 || (from == to && excess <= spare + 1) {
+                    break;
+                }
+                *self.load.entry(source).or_default() -= 1;
+                if excess == 1 {
+                    self.sole.remove(&source);
+                }
+                *self.load.entry(target).or_default() += 1;
+                moving += 1;
+            }
+        }
+        let left =
+            if from == to { 0 } else { sum(from, &self.load) + sum(&out_of_reach, &self.load) };
+        let blocked = self.blocked.iter().map(|topic| Obstacle {
+            kind: "partition".into(),
+            topic: Some(topic.clone()),
+            message: "it needs more brokers".into(),
+        });
+        MovesAnswer {
+            planned: moving,
+            moving,
+            left,
+            bytes_left: left * 1024,
+            blocked: blocked.collect(),
+        }
+    }
+
+    /// Bootstraps again after the only volume is lost and a user has accepted the loss.
+    pub(super) fn start_over(&mut self, id: i32) {
+        let pod = self.pods.get_mut(&id).expect("it has a pod");
+        assert!(std::mem::take(&mut pod.given_up), "that was not requested");
+        self.load.insert(id, 0);
+    }
+
+    /// Deletes a volume and its data.
+    pub(super) fn empty(&mut self, id: i32, claim_uid: &str, half: bool) {
+        let others = self.down().into_iter().filter(|other| *other != id).count();
+        let works = !self.down().contains(&id);
+        let alone = self.has_alone(id);
+        let only = self.pods.len() == 1;
+        let claim = self.volumes.get_mut(&id).expect("it has a volume");
+        assert_eq!(claim_uid, format!("{id}-{}", claim.generation), "it is another volume");
+        assert!(!works || others == 0, "{id} is emptied while another is down");
+        assert!(!alone || claim.request == Some(Request::Anyway), "{id} is the only one");
+        assert!(only || !self.voters.contains(&id), "{id} is emptied while it votes");
+        assert!(only || self.pods[&id].joins, "{id} would found another cluster");
+        claim.deleted = true;
+        self.log.push(format!("empty {id}"));
+        if !half {
+            let pod = self.pods.get_mut(&id).expect("it has a pod");
+            (pod.holds, pod.crashing, pod.starting) = (false, false, START);
+        }
+    }
+
+    /// Kubernetes deletes claims that no pod holds.
+    pub(super) fn collect_claims(&mut self) {
+        for (id, pod) in &self.pods {
+            let Some(claim) = self.volumes.get_mut(id) else { continue };
+            claim.gone |= claim.deleted && !pod.holds;
+        }
+        let is_there = |id: &i32| self.pods.contains_key(id) || self.ending.contains_key(id);
+        for (_, claim) in self.volumes.iter_mut().filter(|(id, _)| !is_there(id)) {
+            // A removed broker's claim is not missed. A new broker with its ID gets an empty one.
+            if claim.deleted {
+                *claim = Claim { generation: claim.generation + 1, ..Claim::default() };
+            }
+        }
+    }
+
+    pub(super) fn make_claims(&mut self) {
+        if self.no_claims {
+            return;
+        }
+        let ids = self.pods.keys().copied().filter(|id| !self.is_withheld(*id)).collect::<Vec<_>>();
+        for (id, pod) in self.pods.iter_mut().filter(|(id, _)| ids.contains(id)) {
+            let Some(claim) = self.volumes.get_mut(id) else { continue };
+            if claim.gone {
+                let generation = claim.generation + 1;
+                *claim = Claim { generation, ..Claim::default() };
+                (pod.holds, pod.starting) = (true, START);
+                self.registered.remove(id);
+                if self.sole.remove(id) {
+                    self.unelectable.insert(*id, 1);
+                }
+                if self.voters.len() > 1 && self.voters.contains(id) {
+                    self.lost.insert(*id);
+                    if self.leader == *id {
+                        let fit = self.voters.difference(&self.lost).next();
+                        self.leader = *fit.expect("a voter can lead");
+                    }
+                }
+                let others = self.load.values().sum::<u64>();
+                self.behind.insert(*id, others.min(3));
+            }
+        }
+    }
+}

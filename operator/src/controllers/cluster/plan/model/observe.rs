@@ -1,0 +1,260 @@
+//! The operator's view of the model.
+//!
+//! Simulated broker responses.
+//!
+//! The model's fault tolerance checks.
+
+use super::super::{Seen, Situation, Volume};
+use super::actions::sum;
+use super::{Claim, Pod, World};
+use crate::clients::safety::{
+    Answer, FeatureAnswer, FeaturesAnswer, Obstacle, Question, QuorumAnswer, QuorumMember,
+    ReplicasAnswer, RestartAnswer, SafetyFailure,
+};
+use crate::cluster_info::defaults::OwnTopic;
+use crate::workload::PodState;
+
+impl World {
+    pub(super) fn situation(&self) -> Situation {
+        let controllers = self.wanted_controllers();
+        let seen = |(id, pod): (&i32, &Pod)| Seen {
+            id: *id,
+            current: pod.version == self.version
+                && !pod.outdated
+                && controllers.iter().all(|id| pod.addresses.contains(id)),
+            rolled_out: true,
+            keeps_pod: !pod.in_turn,
+            starting: pod.recovering,
+            evicted: pod.evicted,
+            runs: pod.recovering || self.unready.contains(id) || self.unheard.contains(id),
+            unheard: self.unheard.contains(id),
+            holds: pod.holds,
+            ending: false,
+            given_up: pod.given_up,
+            joins: pod.joins,
+            can_join: self.names_others_to(*id),
+            withheld: self.is_withheld(*id),
+            zone: self.zones.get(id).map(|zone| (*zone).to_owned()),
+            volume: self.volumes.get(id).filter(|claim| !claim.gone).map(|claim| Volume {
+                uid: format!("{id}-{}", claim.generation),
+                claim: format!("data-demo-{id}"),
+                lost: claim.lost.then(|| format!("data-demo-{id}")),
+                deleted: claim.deleted,
+                request: claim.request,
+            }),
+            pod: Some(if pod.crashing {
+                PodState::Failing("has crashed".into())
+            } else if pod.starting > 0
+                || !pod.holds
+                || pod.recovering
+                || self.unready.contains(id)
+                || self.unheard.contains(id)
+            {
+                PodState::Waiting("is starting".into())
+            } else {
+                PodState::Ready
+            }),
+        };
+        Situation {
+            name: "demo".into(),
+            wanted: self.wanted(),
+            controllers: self.owners.keys().copied().filter(|id| self.is_controller(*id)).collect(),
+            reachable_controllers: controllers
+                .iter()
+                .copied()
+                .filter(|id| self.is_reachable(*id))
+                .collect(),
+            brokers: self.pods.iter().map(seen).collect(),
+            lingering: self.ending.keys().copied().collect(),
+            claims: self.volumes.iter().filter(|(_, c)| !c.gone).map(|(id, _)| *id).collect(),
+            scaling: self.scaling.clone(),
+            founded: self.founded,
+            first_voters: self.first_voters,
+            voters: self.voters.iter().copied().collect(),
+            own_topics: crds::topic::CLUSTER_TOPICS
+                .map(|(name, _)| OwnTopic { name, copies: 3 })
+                .into(),
+            delete_volumes: self.delete_volumes,
+            replace_lost: self.replace_lost,
+            keep_features: self.keep_features,
+            together: self.together,
+            bandwidth: None,
+        }
+    }
+
+    /// Mirrors `identity`: whether a broker's StatefulSet lists another voter.
+    pub(super) fn names_others_to(&self, id: i32) -> bool {
+        let others = self.voters.iter().filter(|voter| **voter != 0).count();
+        let changes = others + usize::from(!self.voters.contains(&0));
+        id != 0 || self.first_voters > 1 || (others > 0 && changes >= 2)
+    }
+
+    /// Mirrors `joining`: whether a missing claim must not be recreated yet.
+    pub(super) fn is_withheld(&self, id: i32) -> bool {
+        let gone = self.volumes.get(&id).is_some_and(|claim| claim.gone);
+        let unseen = self.scaling.replacing.as_ref().is_none_or(|replacing| replacing.id != id);
+        gone && self.founded && (!self.pods[&id].joins || unseen)
+    }
+
+    pub(super) fn answer(&self, question: &Question) -> Result<Answer, SafetyFailure> {
+        if self.silent {
+            return Err(SafetyFailure::Unknown("no answer".into()));
+        }
+        if self.leaderless {
+            return Err(SafetyFailure::Leaderless("the metadata quorum has no leader".into()));
+        }
+        Ok(match question {
+            Question::Restart(ids) => {
+                let reasons = self.obstacles(ids);
+                Answer::Restart(RestartAnswer {
+                    safe: reasons.is_empty(),
+                    reasons,
+                    controller: Some(self.leader),
+                    ..Default::default()
+                })
+            }
+            Question::Replicas(ids) => Answer::Replicas(self.replicas_on(ids)),
+            Question::Quorum => Answer::Quorum(self.quorum()),
+            Question::Proposal | Question::Bandwidth => panic!("only a Rebalance asks for it"),
+            Question::Registered => {
+                let brokers = self.registered_brokers().into_iter();
+                Answer::Registered(brokers.filter(|id| !self.fenced.contains(id)).collect())
+            }
+            Question::Copies(topic) => Answer::Copies(self.own_topics.get(topic).copied()),
+            Question::Features if self.old_release => {
+                return Err(SafetyFailure::Unknown("404 Not Found".into()));
+            }
+            Question::Features => Answer::Features(self.features()),
+            Question::Recovery(id) => {
+                Answer::Recovery(self.pods.get(id).is_some_and(|pod| pod.recovering))
+            }
+        })
+    }
+
+    fn replicas_on(&self, ids: &[i32]) -> ReplicasAnswer {
+        let left = sum(ids, &self.load);
+        let unelectable = sum(ids, &self.unelectable);
+        ReplicasAnswer {
+            replicas: left,
+            // These stay in progress until an election.
+            moving: unelectable,
+            bytes_left: left * 1024,
+            behind: (!self.old_release).then(|| {
+                let all = if self.counts_all_as_behind { unelectable } else { 0 };
+                sum(ids, &self.behind) + all
+            }),
+            unelectable: (!self.old_release && !self.counts_all_as_behind).then_some(unelectable),
+            unelectable_topics: vec!["orders".into()],
+            sole: (!self.old_release)
+                .then(|| ids.iter().filter(|id| self.has_alone(**id)).count() as u64),
+            sole_topics: vec!["orders".into()],
+            topics: self.blocked.iter().cloned().collect(),
+            ..ReplicasAnswer::default()
+        }
+    }
+
+    fn features(&self) -> FeaturesAnswer {
+        let feature = FeatureAnswer {
+            name: "transaction.version".into(),
+            level: i16::try_from(self.features).unwrap(),
+            highest: i16::try_from(self.pods[&self.leader].version).unwrap(),
+        };
+        FeaturesAnswer { features: vec![feature] }
+    }
+
+    fn quorum(&self) -> QuorumAnswer {
+        // Former directories are listed first, for a few minutes.
+        let gone = |(id, claim): (&i32, &Claim)| {
+            let former = |generation| QuorumMember {
+                id: *id,
+                directory_id: format!("disk-{id}-{generation}"),
+                lag: Some(0),
+                last_caught_up_ms: Some(90_000),
+            };
+            (0..claim.generation).map(former).collect::<Vec<_>>()
+        };
+        let gone = self.volumes.iter().flat_map(gone);
+        let disk = |disk: &str, id: &i32| QuorumMember {
+            id: *id,
+            directory_id: match self.volumes.get(id) {
+                Some(claim) => format!("{disk}-{id}-{}", claim.generation),
+                None => format!("{disk}-{id}"),
+            },
+            lag: Some(0),
+            last_caught_up_ms: Some(if disk == "old" { 90_000 } else { 200 }),
+        };
+        let voter = |id| disk(if self.lost.contains(id) { "old" } else { "disk" }, id);
+        let votes = |id: &&i32| self.voters.contains(id) && !self.lost.contains(id);
+        let observers = self.registered.iter().filter(|id| !votes(id));
+        QuorumAnswer {
+            high_watermark: 1_000,
+            leader: Some(self.leader),
+            voters: self.voters.iter().map(voter).collect(),
+            observers: gone.chain(observers.map(|id| disk("disk", id))).collect(),
+        }
+    }
+
+    pub(crate) fn down(&self) -> Vec<i32> {
+        let down = |(_, pod): &(&i32, &Pod)| {
+            pod.starting > 0 || pod.crashing || pod.recovering || !pod.holds
+        };
+        self.pods.iter().filter(down).map(|(id, _)| *id).collect()
+    }
+
+    /// Returns whether a strict majority of voters remains without `ids`.
+    pub(super) fn majority_without(&self, ids: &[i32]) -> bool {
+        let votes = |id: &&i32| !ids.contains(id) && !self.lost.contains(id);
+        let rest = self.voters.iter().filter(votes).count();
+        rest * 2 > self.voters.len()
+    }
+
+    /// Returns the obstacles to stopping these brokers together.
+    pub(super) fn obstacles(&self, ids: &[i32]) -> Vec<Obstacle> {
+        let others_work = self.down().iter().all(|id| ids.contains(id))
+            && self.behind.iter().all(|(id, left)| *left == 0 || ids.contains(id));
+        let has_pair = self.pairs.iter().any(|pair| pair.iter().all(|id| ids.contains(id)));
+        // Replication is blocked if the only copy is on a removed broker.
+        let can_copy = !self.sole.iter().any(|id| self.is_out_of_reach(*id));
+        let kinds = [
+            ("partition", others_work && !has_pair && can_copy),
+            ("quorum", self.majority_without(ids)),
+        ];
+        let obstacle = |(kind, _): (&str, bool)| Obstacle {
+            kind: kind.into(),
+            topic: None,
+            message: "a replica is behind".into(),
+        };
+        kinds.into_iter().filter(|(_, is_fine)| !is_fine).map(obstacle).collect()
+    }
+
+    /// Returns whether a broker has data that no other healthy broker has.
+    pub(super) fn has_alone(&self, id: i32) -> bool {
+        if self.is_controller(id) {
+            return false;
+        }
+        let others =
+            || self.pods.keys().filter(|other| **other != id && !self.is_controller(**other));
+        let has_all = |other: &i32| {
+            self.has_volume(*other) && self.behind.get(other).is_none_or(|left| *left == 0)
+        };
+        let is_unelectable = self.unelectable.get(&id).is_some_and(|replicas| *replicas > 0);
+        self.sole.contains(&id) || is_unelectable || !others().any(has_all)
+    }
+
+    fn has_volume(&self, id: i32) -> bool {
+        let (claim, pod) = (&self.volumes[&id], &self.pods[&id]);
+        !claim.lost && (!claim.deleted || pod.holds)
+    }
+
+    /// Returns whether the data and quorum survive the loss of a broker's disk.
+    pub(crate) fn can_lose(&self, id: i32) -> bool {
+        let is_gone = |other: &i32| *other == id || !self.has_volume(*other);
+        let gone: Vec<i32> = self.pods.keys().copied().filter(is_gone).collect();
+        !self.has_alone(id) && self.majority_without(&gone)
+    }
+
+    /// Returns whether a broker is gone, so that its unreplicated data cannot be copied.
+    pub(super) fn is_out_of_reach(&self, id: i32) -> bool {
+        self.sole.contains(&id) && !self.pods.contains_key(&id)
+    }
+}

@@ -1,0 +1,58 @@
+//! Step three: applies or deletes the objects.
+
+use crds::cluster::resource::Cluster;
+use k8s_openapi::api::apps::v1::StatefulSet;
+
+use super::build::Children;
+use super::dereference::Live;
+use crate::controllers::user::Rights;
+use crate::controllers::user::worker::{self, Step};
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::ownership::Owner;
+use crate::reconciler::Reconciled as _;
+use crate::reconciler::children::apply_set;
+use crate::reconciler::context::Context;
+
+/// Applies the policy before the pods. Returns the applied StatefulSet or the reason for waiting.
+pub(super) async fn apply(
+    ctx: &Context,
+    owner: &Owner,
+    live: &Live,
+    children: &Children,
+) -> Result<Result<StatefulSet, Verdict>, ApiFailure> {
+    match &children.policy {
+        Some(policy) => drop(api::apply(&ctx.client, Cluster::MANAGER, policy).await?),
+        None => delete_own(ctx, owner, live.policy.as_slice()).await?,
+    }
+    let step = Step { set: live.set.as_ref(), pods: &live.pods, next: &children.set };
+    if let Err(verdict) = worker::apply(ctx, &live.login, step, Rights::of_workers()).await? {
+        live.login.require_logins(ctx, live.set.as_ref()).await?;
+        return Ok(Err(verdict));
+    }
+    api::apply_all(&ctx.client, Cluster::MANAGER, &children.services).await?;
+    apply_set(ctx, Cluster::MANAGER, &children.set).await.map(Ok)
+}
+
+/// Returns whether everything is gone. The policy and the User stay until the pods have ended.
+pub(super) async fn remove(ctx: &Context, owner: &Owner, live: &Live) -> Result<bool, ApiFailure> {
+    delete_own(ctx, owner, &live.services).await?;
+    delete_own(ctx, owner, live.set.as_slice()).await?;
+    if !live.pods.is_empty() || live.set.as_ref().is_some_and(|set| owner.owns(set)) {
+        return Ok(false);
+    }
+    delete_own(ctx, owner, live.policy.as_slice()).await?;
+    delete_own(ctx, owner, live.login.user.as_slice()).await?;
+    Ok(true)
+}
+
+async fn delete_own<K: api::Namespaced>(
+    ctx: &Context,
+    owner: &Owner,
+    objects: &[K],
+) -> Result<(), ApiFailure> {
+    for object in objects.iter().filter(|object| owner.owns(*object) && !api::is_deleted(*object)) {
+        api::delete(&ctx.client, object).await?;
+    }
+    Ok(())
+}

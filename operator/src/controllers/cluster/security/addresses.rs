@@ -1,0 +1,153 @@
+//! Computes the advertised addresses of custom listeners. No I/O.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use crds::Reason;
+use crds::cluster::listener::{Listener, ListenerType};
+use k8s_openapi::api::core::v1::Service;
+use kube::ResourceExt as _;
+
+use super::listeners::{ID, is_routed};
+use super::pod;
+use crate::clients::safety::Order;
+use crate::cluster_info::members::{broker_id, is_controller};
+use crate::controllers::cluster::dereference::Live;
+use crate::controllers::cluster::plan::{Action, Step};
+use crate::kubernetes::api;
+use crate::kubernetes::conditions::Verdict;
+use crate::names::cluster as names;
+
+/// Placeholder for the node's address, expanded by Kubernetes at container start.
+pub(super) const NODE_HOST: &str = "$(HOST_IP)";
+const HTTPS_PORT: i32 = 443;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Address {
+    pub(super) host: String,
+    pub(super) port: i32,
+}
+
+impl fmt::Display for Address {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { host, port } = self;
+        if host.contains(':') { write!(f, "[{host}]:{port}") } else { write!(f, "{host}:{port}") }
+    }
+}
+
+impl Address {
+    pub(super) fn read(text: &str) -> Option<Self> {
+        let (host, port) = text.rsplit_once(':')?;
+        Some(Self { host: host.trim_matches(['[', ']']).to_owned(), port: port.parse().ok()? })
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Addresses {
+    /// Desired and still existing brokers.
+    pub(super) ids: BTreeSet<i32>,
+    /// Keyed by listener name and broker ID. `None` is the bootstrap address.
+    known: BTreeMap<(String, Option<i32>), Address>,
+    /// Services that have no address yet.
+    pub(super) pending: Vec<String>,
+}
+
+impl Addresses {
+    /// Derives addresses from the spec and Services. A broker whose Service lost its address keeps
+    /// its current one.
+    pub(super) fn find(
+        listeners: &[Listener],
+        cluster: (&str, &str),
+        wanted: &[i32],
+        live: &Live,
+        services: &[Service],
+    ) -> Self {
+        let sets = live.sets.iter().filter(|set| !api::is_deleted(*set) && !is_controller(*set));
+        let ids: BTreeSet<i32> = wanted.iter().copied().chain(sets.filter_map(broker_id)).collect();
+        let mut found = Self { ids: ids.clone(), ..Self::default() };
+        for listener in listeners {
+            for id in ids.iter().copied().map(Some).chain([None]) {
+                let name = names::listener_service(cluster.0, &listener.name, id);
+                let service = services.iter().find(|service| service.name_any() == name);
+                let address = address(listener, id, cluster, service).or_else(|| {
+                    // A departing broker must not delay its own replacement.
+                    found.pending.extend(id.is_none_or(|id| wanted.contains(&id)).then_some(name));
+                    let set = live.set(&names::broker(cluster.0, id?))?;
+                    pod::advertised_by(set, &listener.name)
+                });
+                found.known.extend(address.map(|address| ((listener.name.clone(), id), address)));
+            }
+        }
+        found
+    }
+
+    pub(super) fn get(&self, listener: &Listener, id: Option<i32>) -> Option<&Address> {
+        self.known.get(&(listener.name.clone(), id))
+    }
+
+    /// Delays moving partitions to new brokers until clients can reach them. If the cluster
+    /// `changes_pools`, draining the old brokers is such a move.
+    pub(crate) fn before_moving(&self, step: Step, changes_pools: bool) -> Step {
+        let moves = match &step {
+            Step::Do(Action::Order(Order::Spread), _) => true,
+            Step::Do(Action::Order(Order::Evacuate(_)), _) => changes_pools,
+            _ => false,
+        };
+        match self.waiting() {
+            Some(text) if moves => Step::Wait(Verdict::working(Reason::ScalingUp, text)),
+            _ => step,
+        }
+    }
+
+    /// Describes any Services that have no address yet.
+    pub(crate) fn waiting(&self) -> Option<String> {
+        let (first, more) = self.pending.split_first()?;
+        let more =
+            if more.is_empty() { String::new() } else { format!(" and {} more", more.len()) };
+        Some(format!("waiting for an address of Service {first}{more}"))
+    }
+}
+
+/// Returns a broker or bootstrap address.
+fn address(
+    listener: &Listener,
+    id: Option<i32>,
+    (cluster, namespace): (&str, &str),
+    service: Option<&Service>,
+) -> Option<Address> {
+    let (host, port) = overrides(listener, id);
+    let host = host.or_else(|| match (listener.type_, id) {
+        (ListenerType::Internal, Some(id)) => Some(names::host(cluster, id, namespace)),
+        (ListenerType::Internal, None) => Some(names::bootstrap_host(cluster, namespace)),
+        (ListenerType::NodePort, _) => Some(NODE_HOST.to_owned()),
+        (ListenerType::PortForward, _) => Some("localhost".to_owned()),
+        _ => {
+            let balancer = service?.status.as_ref()?.load_balancer.as_ref()?;
+            let first = balancer.ingress.as_ref()?.first()?;
+            first.hostname.clone().or_else(|| first.ip.clone())
+        }
+    })?;
+    let port = port.or_else(|| match listener.type_ {
+        ListenerType::NodePort => service?.spec.as_ref()?.ports.as_ref()?.first()?.node_port,
+        _ if is_routed(listener) => Some(listener.advertised_port.unwrap_or(HTTPS_PORT)),
+        _ => Some(listener.port),
+    })?;
+    Some(Address { host, port })
+}
+
+/// Returns the host and port overrides from the spec.
+fn overrides(listener: &Listener, id: Option<i32>) -> (Option<String>, Option<i32>) {
+    let Some(id) = id else {
+        let bootstrap = listener.bootstrap.clone().unwrap_or_default();
+        return (bootstrap.host, bootstrap.port);
+    };
+    let own = listener.brokers.iter().find(|broker| broker.id == id).cloned().unwrap_or_default();
+    let host = listener.advertised_host.as_ref().map(|host| host.replace(ID, &id.to_string()));
+    let port = match listener.type_ {
+        ListenerType::PortForward => {
+            Some(listener.advertised_port.unwrap_or(listener.port).saturating_add(id))
+        }
+        _ => listener.advertised_port,
+    };
+    (own.host.or(host), own.port.or(port))
+}

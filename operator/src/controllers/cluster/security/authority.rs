@@ -1,0 +1,126 @@
+//! Creates a cluster's CA and advances [`Authority::next`] one step per reconcile.
+
+use crds::Reason;
+use crds::cluster::resource::Cluster;
+use k8s_openapi::api::core::v1::Secret;
+use k8s_openapi::jiff::Timestamp;
+
+use super::{Certificates, Protected, keystore, verify};
+use crate::controllers::cluster::dereference::Live;
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::conditions::Verdict;
+use crate::names::cluster as names;
+use crate::pki::authority::{self, Authority, IssueError, Phase, Progress, Requests, Signer};
+use crate::reconciler::Reconciled as _;
+use crate::reconciler::context::Context;
+
+/// Stores the persisted CA and any problem in `kept`.
+pub(super) async fn step(
+    ctx: &Context,
+    (cluster, live): (&Protected, &Live),
+    has_keystore: bool,
+    kept: &mut Certificates,
+) -> Result<(), ApiFailure> {
+    let next = match requests(ctx, cluster).await? {
+        Ok(requests) => next(ctx, (cluster, live), &requests, has_keystore, kept).await,
+        Err(problem) => Err(problem),
+    };
+    match next {
+        Ok(next) if Some(&next) == kept.authority.as_ref() => {}
+        Ok(next) => {
+            write(ctx, cluster, live, &next).await?;
+            (kept.authority, kept.is_busy) = (Some(next), true);
+        }
+        Err(problem) => kept.problem = Some(problem),
+    }
+    Ok(())
+}
+
+/// Returns the Cluster's CA requests, including the CA from a user-provided Secret.
+async fn requests(
+    ctx: &Context,
+    cluster: &Protected,
+) -> Result<Result<Requests, Verdict>, ApiFailure> {
+    let requests = cluster.security.requests.clone();
+    let Some(name) = &cluster.security.authority_secret else { return Ok(Ok(requests)) };
+    let pair = keystore::pair(ctx, &cluster.namespace, name).await?;
+    let given = pair.and_then(|pair| {
+        Signer::read(&pair.certificate_pem, &pair.key_pem)
+            .and_then(Signer::tried)
+            .map_err(|e| format!("Secret {name}: {e}"))
+    });
+    Ok(given.map(|given| Requests { given: Some(given), ..requests }).map_err(|why| {
+        Verdict::stalled(Reason::InvalidSpec, format!("spec.security.authority.secretName: {why}"))
+    }))
+}
+
+/// Returns the CA state to persist.
+async fn next(
+    ctx: &Context,
+    (cluster, live): (&Protected, &Live),
+    requests: &Requests,
+    has_keystore: bool,
+    kept: &mut Certificates,
+) -> Result<Authority, Verdict> {
+    let now = Timestamp::now();
+    let Some(authority) = &kept.authority else {
+        let is_lost = has_keystore && requests.given.is_none();
+        if is_lost || live.authority.is_some() {
+            return Err(lost(&cluster.name));
+        }
+        return Authority::first(requests, now).map_err(|error| unusable(&error));
+    };
+    let progress = match authority.overlap_ends(requests) {
+        _ if *authority.phase() == Phase::Stable => Progress::Verified,
+        Some(end) if now < end => Progress::Waiting(format!("the end of the overlap at {end:.0}")),
+        _ => {
+            kept.is_busy = true;
+            verify::progress(ctx, (cluster, live), authority).await
+        }
+    };
+    if let Progress::Waiting(what) = &progress {
+        kept.waiting_for = Some(what.clone());
+        let is_near = |end: Timestamp| end.duration_since(now).as_mins() < 2;
+        kept.is_busy |= authority.overlap_ends(requests).is_some_and(is_near);
+    }
+    authority.next(requests, &progress, now).map_err(|error| unusable(&error))
+}
+
+/// Fails on a concurrent update, so that no key is silently overwritten.
+async fn write(
+    ctx: &Context,
+    cluster: &Protected,
+    live: &Live,
+    authority: &Authority,
+) -> Result<Secret, ApiFailure> {
+    let name = authority::secret_name(&cluster.name);
+    tracing::info!(
+        secret = name,
+        phase = authority.phase().name(),
+        "writing a cluster's authority"
+    );
+    match &live.authority {
+        Some(old) => {
+            let secret = authority.secret(old.metadata.clone());
+            api::replace(&ctx.client, Cluster::MANAGER, &secret).await
+        }
+        None => {
+            let meta = names::labels(&cluster.name).meta(name, &cluster.namespace, None);
+            api::create(&ctx.client, Cluster::MANAGER, &authority.secret(meta)).await
+        }
+    }
+}
+
+pub(super) fn unusable(error: &IssueError) -> Verdict {
+    Verdict::stalled(Reason::InvalidSpec, format!("spec.security.authority: {error}"))
+}
+
+fn lost(cluster: &str) -> Verdict {
+    let (own, keystore) = (authority::secret_name(cluster), names::keystore(cluster));
+    let text = format!(
+        "Secret {own} does not hold the CA that signed the brokers' certificate: restore its \
+         latest version; or create a new CA, which no client trusts yet: \
+         kubectl delete secret --ignore-not-found {own} {keystore}"
+    );
+    Verdict::stalled(Reason::IdentityLost, text)
+}

@@ -1,0 +1,73 @@
+//! Names and renewal of the certificate shared by a cluster's brokers. No I/O.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use k8s_openapi::jiff::Timestamp;
+
+use super::addresses::NODE_HOST;
+use super::{BROKER_NAME, Protected};
+use crate::controllers::cluster::dereference::Live;
+use crate::names::cluster as names;
+use crate::pki::authority::{Authority, Facts, IssueError, Issued, Subject};
+
+/// Maximum number of obsolete names kept in a certificate.
+const MAX_FORMER_NAMES: usize = 64;
+
+/// Keeps or reissues the certificate. Adding a name keeps the old ones, since brokers advertise
+/// them until restarted and pods may return to their nodes.
+pub(super) fn keep(
+    cluster: &Protected,
+    live: &Live,
+    authority: &Authority,
+    before: Option<Issued>,
+    now: Timestamp,
+) -> Result<Issued, IssueError> {
+    let mut needed = server_names(cluster, live);
+    if cluster.is_held_back {
+        let facts = before.as_ref().and_then(|before| Facts::read(&before.certificate_pem));
+        needed.extend(facts.into_iter().flat_map(|facts| facts.server_names));
+    }
+    if let Some(before) = before
+        && let Some(Facts { server_names: had, .. }) = Facts::read(&before.certificate_pem)
+        && authority.is_current(&before.certificate_pem, &subject(had.clone()), now)
+    {
+        if had.is_superset(&needed) {
+            return Ok(before);
+        }
+        let former: Vec<_> = had.difference(&needed).take(MAX_FORMER_NAMES).cloned().collect();
+        needed.extend(former);
+    }
+    authority.issue(&subject(needed), now)
+}
+
+fn subject(names: BTreeSet<String>) -> Subject {
+    Subject { common_name: BROKER_NAME.to_owned(), server_names: names.into_iter().collect() }
+}
+
+fn server_names(cluster: &Protected, live: &Live) -> BTreeSet<String> {
+    let (security, namespace) = (&cluster.security, &cluster.namespace);
+    let mut all = vec!["localhost".to_owned(), "127.0.0.1".to_owned()];
+    let bootstrap = names::bootstrap_service(&cluster.name);
+    for ending in [".svc", ".svc.cluster.local"] {
+        all.push(format!("*.{}.{namespace}{ending}", names::headless(&cluster.name)));
+        all.push(format!("{bootstrap}.{namespace}{ending}"));
+    }
+    all.extend([format!("{bootstrap}.{namespace}"), bootstrap]);
+    let ids = || security.addresses.ids.iter().copied().map(Some).chain([None]);
+    for listener in security.listeners.iter().filter(|l| l.certificate_secret.is_none()) {
+        for address in ids().filter_map(|id| security.addresses.get(listener, id)) {
+            match address.host.as_str() {
+                NODE_HOST => all.extend(node_addresses(live)),
+                host => all.push(host.to_owned()),
+            }
+        }
+    }
+    // Normalize IP addresses to their certificate form.
+    let spelled = |name: String| name.parse::<IpAddr>().map_or(name, |address| address.to_string());
+    all.into_iter().map(spelled).collect()
+}
+
+pub(super) fn node_addresses(live: &Live) -> BTreeSet<String> {
+    live.pods.iter().filter_map(|pod| pod.status.as_ref()?.host_ip.clone()).collect()
+}

@@ -1,0 +1,180 @@
+//! The brokers' Secret with their certificate, trust roots and listener certificates. Brokers
+//! reload it without restarting.
+
+use crds::Reason;
+use crds::cluster::resource::Cluster;
+use k8s_openapi::ByteString;
+use k8s_openapi::api::core::v1::Secret;
+use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt as _;
+use transport::tls::Acceptor;
+
+use super::authority::unusable;
+use super::certificates::Certificates;
+use super::{Protected, broker_certificate};
+use crate::controllers::cluster::dereference::Live;
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::labels::Map;
+use crate::names::cluster as names;
+use crate::pki::authority::{
+    Authority, CERTIFICATE_KEY, Facts, Issued, PRIVATE_KEY, TRUSTED_KEY, holder_labels, secret_text,
+};
+use crate::reconciler::Reconciled as _;
+use crate::reconciler::context::Context;
+use crate::workload::hash;
+
+/// Mount path in broker pods.
+pub(super) const TLS_DIR: &str = "/etc/vltava-tls";
+/// Key and certificate in one file, as Kafka's `ssl.keystore.location` takes them.
+pub(super) const KEYSTORE: &str = "keystore.pem";
+/// Client configuration for the CLI in a broker's pod.
+pub(super) const COMMAND_CONFIG: &str = "client.properties";
+/// Pod annotation with a hash of the Secret, excluding private keys. Changing it makes the kubelet
+/// refresh the volume immediately.
+const CERTIFICATES: &str = "vltava.dev/certificates";
+
+/// The file with the key and the certificate of one listener.
+pub(super) fn listener_file(listener: &str) -> String {
+    format!("listener-{listener}.pem")
+}
+
+pub(super) async fn read(ctx: &Context, cluster: &Protected) -> Result<Option<Secret>, ApiFailure> {
+    api::get(&ctx.client, &cluster.namespace, &names::keystore(&cluster.name)).await
+}
+
+pub(super) async fn delete(ctx: &Context, cluster: &Protected) -> Result<(), ApiFailure> {
+    match read(ctx, cluster).await?.filter(|secret| cluster.as_owner().owns(secret)) {
+        Some(secret) => api::delete(&ctx.client, &secret).await,
+        None => Ok(()),
+    }
+}
+
+/// Reads the certificate and key from a user-provided Secret.
+pub(super) async fn pair(
+    ctx: &Context,
+    namespace: &str,
+    name: &str,
+) -> Result<Result<Issued, String>, ApiFailure> {
+    let secret = api::get::<Secret>(&ctx.client, namespace, name).await?;
+    let missing =
+        || format!("there is no Secret {name} with a certificate in tls.crt and a key in tls.key");
+    Ok(secret.as_ref().and_then(pair_of).ok_or_else(missing))
+}
+
+fn pair_of(secret: &Secret) -> Option<Issued> {
+    let certificate =
+        secret_text(secret, CERTIFICATE_KEY).filter(|pem| Facts::read(pem).is_some())?;
+    let key = secret_text(secret, PRIVATE_KEY).filter(|pem| pem.contains("PRIVATE KEY"))?;
+    Some(Issued { certificate_pem: certificate.to_owned(), key_pem: key.to_owned() })
+}
+
+pub(super) async fn keep(
+    ctx: &Context,
+    (cluster, live): (&Protected, &Live),
+    authority: &Authority,
+    old: Option<&Secret>,
+    kept: &mut Certificates,
+) -> Result<(), ApiFailure> {
+    let before = old.and_then(pair_of);
+    let own = match broker_certificate::keep(cluster, live, authority, before, Timestamp::now()) {
+        Ok(own) => own,
+        Err(error) => {
+            (kept.problem, kept.are_missing) = (Some(unusable(&error)), old.is_none());
+            return Ok(());
+        }
+    };
+    kept.brokers_not_after = Facts::read(&own.certificate_pem).map(|facts| facts.not_after);
+    let mut files = listener_files(ctx, (cluster, live), old, &own, kept).await?;
+    files.extend([
+        (TRUSTED_KEY.to_owned(), authority.trusted_pem().to_owned()),
+        (KEYSTORE.to_owned(), in_one_file(&own)),
+        (COMMAND_CONFIG.to_owned(), command_config(cluster)),
+        (CERTIFICATE_KEY.to_owned(), own.certificate_pem),
+        (PRIVATE_KEY.to_owned(), own.key_pem),
+    ]);
+    let hash = hash::of(files.values().filter_map(|text| text.rsplit("PRIVATE KEY").next()));
+    let secret = secret(cluster, files);
+    if old.is_none_or(|old| old.data != secret.data) {
+        // Annotate the pods in the next reconcile, once their kubelets have seen the Secret.
+        kept.is_busy = true;
+        return api::apply(&ctx.client, Cluster::MANAGER, &secret).await.map(drop);
+    }
+    if let Some(old) = old {
+        api::adopt(&ctx.client, old, &cluster.as_owner()).await?;
+    }
+    for pod in live.pods.iter().filter(|pod| pod.annotations().get(CERTIFICATES) != Some(&hash)) {
+        api::annotate(&ctx.client, pod, CERTIFICATES, &hash).await?;
+    }
+    Ok(())
+}
+
+/// Returns the custom listener certificates, keeping each while a broker may need it. An unreadable
+/// one falls back to its previous version or the broker certificate.
+async fn listener_files(
+    ctx: &Context,
+    (cluster, live): (&Protected, &Live),
+    old: Option<&Secret>,
+    own: &Issued,
+    kept: &mut Certificates,
+) -> Result<Map, ApiFailure> {
+    let templates = live.sets.iter().filter_map(|set| set.spec.as_ref()?.template.spec.as_ref());
+    let args = templates.flat_map(|pod| &pod.containers).flat_map(|c| c.args.iter().flatten());
+    let used = args.filter_map(|arg| Some(arg.rsplit_once(&format!("={TLS_DIR}/"))?.1));
+    let copy = |file: &str| Some((file.to_owned(), secret_text(old?, file)?.to_owned()));
+    let mut files: Map = used.filter_map(copy).collect();
+    for listener in &cluster.security.listeners {
+        let Some(name) = &listener.certificate_secret else { continue };
+        let file = listener_file(&listener.name);
+        match pair(ctx, &cluster.namespace, name).await?.and_then(|pair| servable(name, pair)) {
+            Ok(pair) => drop(files.insert(file, in_one_file(&pair))),
+            Err(why) => {
+                let text = format!("certificateSecret of listener {}: {why}", listener.name);
+                kept.problem.get_or_insert(Verdict::stalled(Reason::InvalidSpec, text));
+                files.entry(file).or_insert_with(|| in_one_file(own));
+            }
+        }
+    }
+    Ok(files)
+}
+
+/// Rejects pairs that would prevent a broker from starting.
+fn servable(secret: &str, pair: Issued) -> Result<Issued, String> {
+    let keys = [
+        ("ssl.keystore.type", "PEM"),
+        ("ssl.keystore.key", &pair.key_pem),
+        ("ssl.keystore.certificate.chain", &pair.certificate_pem),
+    ];
+    let keys = keys.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
+    match Acceptor::new(&keys) {
+        Ok(_) => Ok(pair),
+        Err(_) => {
+            Err(format!("tls.key of Secret {secret} is not the unencrypted key of its tls.crt"))
+        }
+    }
+}
+
+fn in_one_file(pair: &Issued) -> String {
+    format!("{}\n{}", pair.key_pem.trim_end(), pair.certificate_pem)
+}
+
+fn command_config(cluster: &Protected) -> String {
+    if !cluster.security.stage.is_tls() {
+        return "security.protocol=PLAINTEXT\n".to_owned();
+    }
+    format!(
+        "security.protocol=SSL\nssl.keystore.type=PEM\nssl.keystore.location={TLS_DIR}/{KEYSTORE}\n\
+         ssl.truststore.type=PEM\nssl.truststore.location={TLS_DIR}/{TRUSTED_KEY}\n"
+    )
+}
+
+fn secret(cluster: &Protected, files: Map) -> Secret {
+    let (labels, name) = (names::labels(&cluster.name), names::keystore(&cluster.name));
+    let mut metadata = labels.meta(name, &cluster.namespace, cluster.owner.clone());
+    metadata
+        .labels
+        .get_or_insert_default()
+        .extend(holder_labels(&cluster.namespace, &cluster.name));
+    let data = files.into_iter().map(|(file, text)| (file, ByteString(text.into_bytes())));
+    Secret { metadata, data: Some(data.collect()), ..Default::default() }
+}

@@ -1,0 +1,154 @@
+//! Cluster security. Everything in this module is derived from [`Protection`].
+//!
+//! Without I/O: [`validate`], [`listeners`] and [`upgrade`] check the spec.
+//! [`crate::cluster_info::security_stage`] handles mode transitions, and [`addresses`] the
+//! advertised addresses. [`settings`], [`pod`], [`services`], [`routes`], [`policy`] and [`status`]
+//! build objects. With I/O: [`certificates`] maintains the [`authority`] of a [`secured`] cluster,
+//! and [`keystore`] the Secret with the [`broker_certificate`]. [`verify`] tracks CA replacement,
+//! [`expose`] applies listener objects, [`advance`] records the next stage, and [`probe`] connects
+//! to a broker.
+
+mod addresses;
+mod advance;
+mod authority;
+mod broker_certificate;
+mod certificates;
+mod expose;
+mod keystore;
+mod listeners;
+mod pod;
+mod policy;
+mod probe;
+mod routes;
+mod secured;
+mod services;
+mod settings;
+mod status;
+mod upgrade;
+mod validate;
+mod verify;
+
+use crds::cluster::listener::Listener;
+use crds::cluster::network::NetworkRules;
+use crds::cluster::security::SecurityMode;
+
+pub(super) use self::addresses::Addresses;
+pub(super) use self::advance::advance;
+pub(super) use self::certificates::{Certificates, keep_certificates};
+pub(super) use self::expose::expose;
+pub(super) use self::pod::{add_to_pod, args};
+pub(super) use self::policy::rule_of_proxy;
+pub(super) use self::secured::Protected;
+pub(super) use self::services::client_ports;
+pub(super) use self::status::{add_to_status, authority_status};
+pub(super) use self::upgrade::check_upgrade;
+pub(super) use self::validate::validate;
+use crate::cluster_info::security_stage::Stage;
+use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::labels::{RENEW_AUTHORITY, REPLACE_AUTHORITY};
+use crate::pki::authority::Requests;
+
+const SCRAM_PORT: i32 = 9093;
+const MTLS_PORT: i32 = 9094;
+/// The name of the brokers' principal. No User can have it.
+const BROKER_NAME: &str = "vltava:broker";
+
+/// A cluster's validated security settings, with defaults applied.
+#[derive(Clone, Debug)]
+pub(crate) struct Protection {
+    /// The target mode.
+    pub(super) goal: SecurityMode,
+    /// The modes that brokers have now. StatefulSets are built for `stage.to`.
+    pub(super) stage: Stage,
+    /// Whether security is, was or will be enabled. Otherwise this module creates no objects.
+    is_concerned: bool,
+    listeners: Vec<Listener>,
+    pub(super) addresses: Addresses,
+    super_users: Vec<String>,
+    user_namespaces: Vec<String>,
+    tenant_namespaces: Vec<String>,
+    /// The Secret of a user-provided CA.
+    authority_secret: Option<String>,
+    requests: Requests,
+    network: NetworkRules,
+    /// The error from reconciling the NetworkPolicy.
+    policy_problem: Option<Verdict>,
+}
+
+impl Default for Protection {
+    fn default() -> Self {
+        Self {
+            goal: SecurityMode::Disabled,
+            stage: Stage::OPEN,
+            is_concerned: false,
+            listeners: Vec::new(),
+            addresses: Addresses::default(),
+            super_users: Vec::new(),
+            user_namespaces: Vec::new(),
+            tenant_namespaces: Vec::new(),
+            authority_secret: None,
+            requests: Requests::default(),
+            network: NetworkRules::default(),
+            policy_problem: None,
+        }
+    }
+}
+
+impl Protection {
+    /// Returns the stage to record in the identity ConfigMap.
+    pub(super) fn noted(&self) -> Option<Stage> {
+        self.is_concerned.then_some(self.stage)
+    }
+
+    /// Returns these settings at the target mode.
+    pub(super) fn at_goal(&self) -> Self {
+        Self { stage: Stage::at(self.goal), ..self.clone() }
+    }
+
+    /// Returns whether no broker has or will get TLS.
+    fn is_open(&self) -> bool {
+        self.goal == SecurityMode::Disabled && self.stage == Stage::OPEN
+    }
+
+    /// Returns whether no broker accepts or will accept anonymous clients.
+    fn stays_required(&self) -> bool {
+        self.goal == SecurityMode::Required && self.stage == Stage::at(SecurityMode::Required)
+    }
+
+    /// Describes an ignored annotation that targets a user-provided CA.
+    pub(super) fn ignored_request(&self) -> Option<String> {
+        let secret = self.authority_secret.as_ref()?;
+        let (annotation, what) = match (&self.requests.replace, &self.requests.renew) {
+            (Some(_), _) => (REPLACE_AUTHORITY, "key"),
+            (None, Some(_)) => (RENEW_AUTHORITY, "certificate"),
+            (None, None) => return None,
+        };
+        Some(format!(
+            "the annotation {annotation} has no effect on a user-provided CA: put another {what} \
+             into Secret {secret}, and remove the annotation"
+        ))
+    }
+
+    /// Returns the mode that clients and workers should use.
+    fn shown_mode(&self) -> SecurityMode {
+        let all_take_plain = self.stage.most() < SecurityMode::Required;
+        if all_take_plain { self.stage.least().min(self.goal) } else { self.stage.least() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reports_ignored_replacement_of_user_provided_ca() {
+        let mut protection = Protection::default();
+        protection.requests.replace = Some("1".to_owned());
+        assert_eq!(protection.ignored_request(), None);
+        protection.authority_secret = Some("ours".to_owned());
+        let text = protection.ignored_request().unwrap();
+        assert!(text.contains("replace-authority has no effect") && text.contains("Secret ours"));
+        protection.requests.replace = None;
+        assert_eq!(protection.ignored_request(), None);
+    }
+}

@@ -1,0 +1,128 @@
+//! The NetworkPolicy of secured brokers. No I/O.
+//!
+//! **A port that may accept anonymous clients admits only brokers, the operator, its workers and
+//! explicitly listed peers.** This applies to 9092 and 9644 in every mode except `required`.
+//! Policies are additive, so an allow-all rule would override the user's restrictions.
+//!
+//! Probes and `kubectl port-forward` come from the pod's own node, which no policy keeps out.
+
+use crds::cluster::listener::ListenerType;
+use crds::cluster::network::{NetworkRules, Peer, Selector};
+use k8s_openapi::api::networking::v1::{
+    IPBlock, NetworkPolicy, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort,
+    NetworkPolicySpec,
+};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+
+use super::{MTLS_PORT, SCRAM_PORT};
+use crate::cluster_info::security_stage::Stage;
+use crate::controllers::cluster::validate::Wanted;
+use crate::kubernetes::labels::{MANAGED_BY, Map};
+use crate::names::cluster as names;
+use crate::workload::{ADMIN_PORT, KAFKA_PORT};
+
+/// Builds the policy. It is created once authentication is required and kept until security is
+/// disabled, since inter-broker traffic may depend on it.
+pub(super) fn policy(
+    wanted: &Wanted,
+    exists: bool,
+    operator_namespace: &str,
+) -> Option<NetworkPolicy> {
+    let is_kept = exists && wanted.security.stage != Stage::OPEN;
+    (is_kept || wanted.security.stays_required()).then(|| build(wanted, operator_namespace))
+}
+
+fn build(wanted: &Wanted, operator_namespace: &str) -> NetworkPolicy {
+    let (security, labels) = (&wanted.security, names::labels(&wanted.name));
+    let [operator, workers] = operator_and_workers(operator_namespace);
+    let (clients, scrapers) = (&security.network.clients_from, &security.network.metrics_from);
+    let tenants = security.tenant_namespaces.iter().map(|name| in_namespace(name, workers.clone()));
+    let logins = [workers.clone(), operator.clone()].into_iter().chain(tenants).collect();
+    let mut rules = vec![
+        rule(&[KAFKA_PORT, ADMIN_PORT], vec![pods(labels.label_selector()), operator]),
+        // The operator verifies User passwords, and workers verify those of their callers.
+        rule(&[SCRAM_PORT, MTLS_PORT], logins),
+        rule(&[SCRAM_PORT, MTLS_PORT], peers(clients)),
+    ];
+    if security.stays_required() || !scrapers.is_empty() {
+        rules.push(rule(&[ADMIN_PORT], peers(scrapers)));
+    }
+    if !security.stays_required() {
+        rules.push(rule(&[KAFKA_PORT], [vec![workers], peers(clients)].concat()));
+    }
+    let reached = security.listeners.iter().filter(|l| l.type_ != ListenerType::PortForward);
+    rules.extend(reached.map(|listener| rule(&[listener.port], peers(&listener.from))));
+    NetworkPolicy {
+        metadata: labels.meta(names::common(&wanted.name), &wanted.namespace, wanted.owner.clone()),
+        spec: Some(NetworkPolicySpec {
+            pod_selector: labels.label_selector().into(),
+            policy_types: Some(vec!["Ingress".to_owned()]),
+            ingress: Some(rules),
+            egress: None,
+        }),
+    }
+}
+
+/// Builds the rule for a proxy port. It admits only peers that the brokers admit, plus metrics
+/// readers while authentication is required.
+pub(crate) fn rule_of_proxy(
+    port: i32,
+    network: &NetworkRules,
+    requires_logins: bool,
+    operator_namespace: &str,
+) -> NetworkPolicyIngressRule {
+    if requires_logins && network.clients_from.is_empty() {
+        return rule(&[port], Vec::new());
+    }
+    let scrapers = if requires_logins { peers(&network.metrics_from) } else { Vec::new() };
+    let own = operator_and_workers(operator_namespace).into();
+    rule(&[port], [own, peers(&network.clients_from), scrapers].concat())
+}
+
+fn operator_and_workers(operator_namespace: &str) -> [NetworkPolicyPeer; 2] {
+    let operator = pods(label("app.kubernetes.io/name", "vltava-operator"));
+    let workers = pods(label("app.kubernetes.io/managed-by", MANAGED_BY));
+    [in_namespace(operator_namespace, operator), workers]
+}
+
+fn in_namespace(namespace: &str, peer: NetworkPolicyPeer) -> NetworkPolicyPeer {
+    let namespace_selector = Some(label("kubernetes.io/metadata.name", namespace));
+    NetworkPolicyPeer { namespace_selector, ..peer }
+}
+
+/// An empty peer list admits all.
+fn rule(ports: &[i32], from: Vec<NetworkPolicyPeer>) -> NetworkPolicyIngressRule {
+    let port = |port: &i32| NetworkPolicyPort {
+        port: Some(IntOrString::Int(*port)),
+        protocol: Some("TCP".to_owned()),
+        end_port: None,
+    };
+    let ports = Some(ports.iter().map(port).collect());
+    NetworkPolicyIngressRule { from: Some(from).filter(|from| !from.is_empty()), ports }
+}
+
+fn peers(peers: &[Peer]) -> Vec<NetworkPolicyPeer> {
+    let selector = |selector: Selector| matching(selector.match_labels);
+    let peer = |peer: Peer| NetworkPolicyPeer {
+        namespace_selector: peer.namespace_selector.map(selector),
+        pod_selector: peer.pod_selector.map(selector),
+        ip_block: peer.ip_block.map(|block| IPBlock { cidr: block.cidr, except: None }),
+    };
+    peers.iter().cloned().map(peer).collect()
+}
+
+fn pods(selector: LabelSelector) -> NetworkPolicyPeer {
+    NetworkPolicyPeer { pod_selector: Some(selector), ..Default::default() }
+}
+
+fn label(key: &str, value: &str) -> LabelSelector {
+    matching(Map::from([(key.to_owned(), value.to_owned())]))
+}
+
+fn matching(labels: Map) -> LabelSelector {
+    LabelSelector { match_labels: Some(labels), match_expressions: None }
+}
+
+#[cfg(test)]
+mod tests;

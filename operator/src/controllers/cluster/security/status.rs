@@ -1,0 +1,112 @@
+//! Builds the security status. No I/O.
+
+use crds::cluster::listener::{Listener, ListenerType};
+use crds::cluster::resource::ClusterStatus;
+use crds::cluster::security::{
+    AuthorityStatus, ListenerAuthentication, ListenerStatus, SecurityMode, SecurityStatus,
+};
+
+use super::addresses::{Address, NODE_HOST};
+use super::broker_certificate::node_addresses;
+use super::certificates::Certificates;
+use super::{MTLS_PORT, SCRAM_PORT, pod};
+use crate::cluster_info::members::is_controller;
+use crate::controllers::cluster::dereference::Live;
+use crate::controllers::cluster::validate::Wanted;
+use crate::names::cluster as names;
+
+/// Maximum number of nodes in a bootstrap address.
+const MAX_NODES: usize = 3;
+
+pub(crate) fn add_to_status(
+    status: &mut ClusterStatus,
+    (wanted, live): (&Wanted, &Live),
+    certificates: &Certificates,
+) {
+    let mode = wanted.security.shown_mode();
+    if mode == SecurityMode::Disabled {
+        return;
+    }
+    let host = names::bootstrap_host(&wanted.name, &wanted.namespace);
+    if mode == SecurityMode::Required {
+        status.bootstrap = Some(format!("{host}:{SCRAM_PORT}"));
+    }
+    let own = [
+        ("scram", ListenerAuthentication::Scram, SCRAM_PORT),
+        ("mtls", ListenerAuthentication::Tls, MTLS_PORT),
+    ];
+    let own = own.into_iter().map(|(name, authentication, port)| ListenerStatus {
+        name: name.to_owned(),
+        authentication,
+        bootstrap: format!("{host}:{port}"),
+        commands: Vec::new(),
+    });
+    let further = wanted.security.listeners.iter().filter_map(|l| listener(wanted, live, l));
+    let (listeners, authority) =
+        (own.chain(further).collect(), authority_status(&wanted.name, certificates));
+    status.security = Some(SecurityStatus { mode, listeners, authority });
+}
+
+/// Returns the status of a listener that all brokers serve. It stays listed while a new broker
+/// waits for its address.
+fn listener(wanted: &Wanted, live: &Live, listener: &Listener) -> Option<ListenerStatus> {
+    let mut shown = live.status.security.iter().flat_map(|security| &security.listeners);
+    let before = shown.find(|shown| shown.name == listener.name);
+    let is_served = |set| pod::advertised_by(set, &listener.name).is_some();
+    let mut brokers = live.sets.iter().filter(|set| !is_controller(*set)).peekable();
+    if brokers.peek().is_none() || !brokers.all(is_served) {
+        return before.cloned();
+    }
+    let addresses = &wanted.security.addresses;
+    let mut commands = Vec::new();
+    let first: Vec<Address> = match addresses.get(listener, None) {
+        _ if listener.type_ == ListenerType::PortForward => {
+            let own = |id: &i32| Some((*id, addresses.get(listener, Some(*id))?.clone()));
+            let all: Vec<_> = addresses.ids.iter().filter_map(own).collect();
+            commands.extend(all.iter().map(|(id, address)| {
+                let (namespace, pod) = (&wanted.namespace, names::pod(&wanted.name, *id));
+                format!(
+                    "kubectl -n {namespace} port-forward pod/{pod} {}:{}",
+                    address.port, listener.port
+                )
+            }));
+            all.into_iter().map(|(_, address)| address).take(MAX_NODES).collect()
+        }
+        Some(Address { host, port }) if host == NODE_HOST => {
+            let nodes = node_addresses(live).into_iter().take(MAX_NODES);
+            nodes.map(|host| Address { host, port: *port }).collect()
+        }
+        address => address.cloned().into_iter().collect(),
+    };
+    // A node port works on every node, so the previous address stays valid while a pod is
+    // unscheduled.
+    let is_placed = live.pods.iter().filter_map(|p| p.status.as_ref()?.host_ip.as_ref()).count()
+        == live.sets.len();
+    let is_moving = listener.type_ == ListenerType::NodePort && !is_placed;
+    if first.is_empty() || is_moving {
+        return before.cloned();
+    }
+    Some(ListenerStatus {
+        name: listener.name.clone(),
+        authentication: listener.authentication,
+        bootstrap: first.iter().map(Address::to_string).collect::<Vec<_>>().join(","),
+        commands,
+    })
+}
+
+pub(crate) fn authority_status(
+    cluster: &str,
+    certificates: &Certificates,
+) -> Option<AuthorityStatus> {
+    let authority = certificates.authority.as_ref()?;
+    let facts = authority.signer().facts();
+    let mut status = AuthorityStatus::default();
+    status.config_map = names::trusted(cluster);
+    status.name.clone_from(&facts.common_name);
+    status.not_after = facts.not_after.to_string();
+    status.brokers_not_after =
+        certificates.brokers_not_after.map(|at| at.to_string()).unwrap_or_default();
+    status.phase = authority.phase().name().to_owned();
+    status.waiting_for.clone_from(&certificates.waiting_for);
+    Some(status)
+}

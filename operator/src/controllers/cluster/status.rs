@@ -1,0 +1,222 @@
+//! Computes the Cluster's status.
+
+use std::collections::BTreeMap;
+
+use crds::Reason;
+use crds::cluster::BrokerStatus;
+use crds::cluster::pool::PoolStatus;
+use crds::cluster::resource::ClusterStatus;
+
+use super::dereference::Live;
+use super::validate::Wanted;
+use crate::clients::kafka::KafkaFailure;
+use crate::cluster_info::members::{Member, POOL, broker_id};
+use crate::kubernetes::api;
+use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::labels::ZONE;
+use crate::names::cluster as names;
+use crate::reconciler::context::Context;
+use crate::reconciler::volumes;
+use crate::workload::{PodState, pod_state, set_state};
+
+/// Builds the status of all desired and existing nodes from the live objects.
+pub(crate) fn observe(wanted: &Wanted, live: &Live) -> ClusterStatus {
+    let identity = wanted.identity().map(|i| i.cluster_id.clone());
+    let members = wanted.members();
+    let mut selector = names::labels(&wanted.name).query();
+    if !members.is_empty() {
+        selector = format!("{selector},!{POOL}");
+    }
+    let claims = live.claims.iter().filter(|claim| Member::of(*claim).is_none());
+    let mut status = ClusterStatus::from(crds::ClusterStatus {
+        bootstrap: Some(names::bootstrap(&wanted.name, &wanted.namespace)),
+        selector: Some(selector),
+        cluster_id: identity.or_else(|| live.status.cluster_id.clone()),
+        volumes: volumes::count(&Vec::from_iter(claims.cloned())),
+        ..Default::default()
+    });
+    let mut pools = BTreeMap::<_, PoolStatus>::new();
+    let there = live.sets.iter().filter(|set| !api::is_deleted(*set)).filter_map(broker_id);
+    let mut ids: Vec<i32> = wanted.ids().into_iter().chain(there).collect();
+    ids.sort_unstable();
+    ids.dedup();
+    for id in ids {
+        let state = live.set(&names::broker(&wanted.name, id)).map(set_state);
+        let pod_name = names::pod(&wanted.name, id);
+        let found = live.pod(&pod_name);
+        let pod = found.map(pod_state);
+        let ready = state.is_some_and(|s| s.rolled_out) && pod == Some(PodState::Ready);
+        match members.get(id) {
+            None => status.replicas += state.map_or(0, |s| s.replicas),
+            Some(member) => {
+                let pool = pools.entry(&member.pool).or_default();
+                pool.name.clone_from(&member.pool);
+                pool.node_ids.push(id);
+            }
+        }
+        let waiting_for = (!ready).then(|| match pod {
+            Some(PodState::Waiting(text) | PodState::Failing(text)) => text,
+            Some(PodState::Ready) => "is about to be replaced".to_owned(),
+            None => "is about to be created".to_owned(),
+        });
+        let zone = found.and_then(|p| p.metadata.labels.as_ref()?.get(ZONE)).cloned();
+        let zone = zone.filter(|zone| !zone.is_empty());
+        let node = BrokerStatus { id, ready, pod: pod_name, zone, waiting_for };
+        if members.is_controller(id) {
+            status.controllers.push(node);
+        } else {
+            status.brokers.push(node);
+        }
+    }
+    status.pools = pools.into_values().collect();
+    count_ready(&mut status);
+    status
+}
+
+/// Updates the readiness of the reported nodes while the spec cannot be applied.
+pub(super) fn refresh_readiness(status: &mut ClusterStatus, live: &Live) {
+    for node in status.common.brokers.iter_mut().chain(&mut status.controllers) {
+        node.ready = live.pod(&node.pod).map(pod_state) == Some(PodState::Ready);
+        node.waiting_for.take_if(|_| node.ready);
+    }
+    count_ready(status);
+}
+
+fn count_ready(status: &mut ClusterStatus) {
+    let ClusterStatus { common, controllers, pools, .. } = status;
+    common.ready_replicas = common.brokers.iter().map(|broker| i32::from(broker.ready)).sum();
+    for pool in pools {
+        let nodes = common.brokers.iter().chain(controllers.iter());
+        let own = nodes.filter(|node| pool.node_ids.contains(&node.id));
+        pool.ready_replicas = own.map(|node| i32::from(node.ready)).sum();
+    }
+}
+
+/// Checks that the ready, up-to-date brokers are serving.
+pub(crate) async fn serves(ctx: &Context, wanted: &Wanted, status: &mut ClusterStatus) -> Verdict {
+    let address = names::bootstrap(&wanted.name, &wanted.namespace);
+    match ctx.kafka.cluster(&address).await {
+        Ok(cluster) => {
+            let verdict = ready(wanted, &cluster.brokers);
+            status.cluster_id = Some(cluster.id);
+            verdict
+        }
+        Err(failure) => unreachable(&address, &failure),
+    }
+}
+
+/// Appends a note to a ready verdict.
+pub(crate) fn noting(note: Option<String>, verdict: Verdict) -> Verdict {
+    match (note, verdict) {
+        (Some(note), Verdict::Ready(_, text)) => Verdict::ready(format!("{text}; {note}")),
+        (_, verdict) => verdict,
+    }
+}
+
+/// Requires all brokers to be registered.
+fn ready(wanted: &Wanted, registered: &[i32]) -> Verdict {
+    let brokers = wanted.broker_ids();
+    let all = brokers.len();
+    let joined = brokers.iter().filter(|id| registered.contains(id)).count();
+    if joined < all {
+        let text = format!("{joined} of {all} brokers have joined the cluster");
+        return Verdict::working(Reason::EndpointNotReady, text);
+    }
+    if !wanted.complete {
+        let text = "the first broker has reported the cluster id, and the others can join";
+        return Verdict::working(Reason::Applying, text);
+    }
+    Verdict::ready(if all == 1 {
+        "1 broker serves".to_owned()
+    } else {
+        format!("{all} brokers serve")
+    })
+}
+
+fn unreachable(address: &str, failure: &KafkaFailure) -> Verdict {
+    Verdict::working(
+        Reason::EndpointNotReady,
+        format!("the brokers do not answer at {address}: {failure}"),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster_info::identity::Known;
+
+    fn wanted() -> Wanted {
+        Wanted {
+            name: "demo".into(),
+            namespace: "shop".into(),
+            owner: None,
+            brokers: vec![super::super::validate::Broker {
+                id: 0,
+                image: crate::workload::Image::choose(None, [], "v"),
+            }],
+            complete: true,
+            known: Known::Pending,
+            config: Default::default(),
+            config_later: Default::default(),
+            run_time: Default::default(),
+            pools: Default::default(),
+            listed_controllers: Vec::new(),
+            withheld: Vec::new(),
+            noted: Default::default(),
+            delete_volumes: false,
+            replace_lost: false,
+            keep_features: false,
+            together: 1,
+            bandwidth: None,
+            restart: None,
+            security: Default::default(),
+        }
+    }
+
+    fn live(revision: &str) -> Live {
+        let set = serde_json::from_value(serde_json::json!({
+            "metadata": {"name": "demo-0", "generation": 2, "labels": {"vltava.dev/broker-id": "0"}},
+            "spec": {"replicas": 1, "selector": {}, "serviceName": "s", "template": {}},
+            "status": {"observedGeneration": 2, "replicas": 1, "readyReplicas": 1, "currentRevision": "a", "updateRevision": revision}}))
+        .unwrap();
+        let pod = serde_json::from_value(serde_json::json!({
+            "metadata": {"name": "demo-0-0", "labels": {"topology.kubernetes.io/zone": "a"}},
+            "status": {"conditions": [{"type": "Ready", "status": "True"}]}}))
+        .unwrap();
+        Live { sets: vec![set], pods: vec![pod], ..Default::default() }
+    }
+
+    #[test]
+    fn a_broker_is_ready_when_set_and_pod_are() {
+        let status = observe(&wanted(), &live("a"));
+        assert_eq!((status.ready_replicas, status.replicas), (1, 1));
+        assert_eq!(status.brokers[0].zone.as_deref(), Some("a"));
+    }
+
+    #[test]
+    fn a_pod_of_the_old_template_is_not_ready() {
+        let status = observe(&wanted(), &live("b"));
+        assert_eq!(status.ready_replicas, 0);
+        assert_eq!(status.brokers[0].waiting_for.as_deref(), Some("is about to be replaced"));
+    }
+
+    #[test]
+    fn a_broker_that_has_not_joined_is_not_ready() {
+        assert_eq!(ready(&wanted(), &[1]).reason(), Reason::EndpointNotReady);
+        assert_eq!(ready(&wanted(), &[0]), Verdict::ready("1 broker serves"));
+        let growing = Wanted { complete: false, ..wanted() };
+        assert!(matches!(ready(&growing, &[0]), Verdict::Working(..)));
+    }
+
+    #[test]
+    fn ready_message_includes_note() {
+        let note = || Some("features stay at their levels: node 1 is old".to_owned());
+        let ready = noting(note(), Verdict::ready("3 brokers serve"));
+        assert_eq!(
+            ready,
+            Verdict::ready("3 brokers serve; features stay at their levels: node 1 is old")
+        );
+        let working = Verdict::working(Reason::EndpointNotReady, "wait");
+        assert_eq!(noting(note(), working.clone()), working);
+    }
+}

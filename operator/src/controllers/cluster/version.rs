@@ -1,0 +1,75 @@
+//! The brokers' version and available upgrades.
+
+use std::collections::BTreeSet;
+
+use crds::Reason;
+use crds::cluster::resource::ClusterStatus;
+use futures_util::future::try_join_all;
+
+use super::validate::Wanted;
+use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::labels::UPGRADE_TO;
+use crate::names::cluster as names;
+use crate::reconciler::context::Context;
+
+/// Prefix of the version line in a broker's metrics.
+const METRIC: &str = "vltava_broker_build_info{version=\"";
+/// The release that has no such line.
+const FIRST_RELEASE: &str = "0.1.0";
+const MAX_CHARS: usize = 40;
+
+/// Returns the brokers' versions, or `None` unless all respond.
+pub(super) async fn reported(ctx: &Context, wanted: &Wanted) -> Option<String> {
+    let ask = |id| async move {
+        let url = names::metrics_url(&wanted.name, id, &wanted.namespace);
+        let answer = ctx.http.get(url).send().await?;
+        answer.error_for_status()?.text().await.map(|metrics| version_in(&metrics))
+    };
+    let versions = try_join_all(wanted.ids().into_iter().map(ask)).await.ok()?;
+    Some(Vec::from_iter(BTreeSet::from_iter(versions)).join(","))
+}
+
+fn version_in(metrics: &str) -> String {
+    let version = metrics.lines().find_map(|line| line.strip_prefix(METRIC)?.split('"').next());
+    version.unwrap_or(FIRST_RELEASE).chars().take(MAX_CHARS).collect()
+}
+
+/// The operator's default image, if a broker keeps an earlier default.
+pub(super) fn available(wanted: &Wanted, default_image: &str) -> Option<String> {
+    let mut images = wanted.brokers.iter().map(|broker| &broker.image);
+    let is_behind = images.any(|image| !image.is_named && image.name != default_image);
+    is_behind.then(|| default_image.to_owned())
+}
+
+/// Fails if the brokers are too old for new dedicated controllers. Their metadata log may not name
+/// the voters, so listing the controllers' addresses would change the quorum.
+pub(super) fn check_controllers(status: &ClusterStatus) -> Result<(), Verdict> {
+    let mut versions = status.version.iter().flat_map(|all| all.split(','));
+    if !versions.any(|version| version == FIRST_RELEASE) {
+        return Ok(());
+    }
+    let text = format!(
+        "spec.pools: brokers of version {FIRST_RELEASE} cannot move the metadata quorum to \
+         dedicated controllers; remove the controller pool and upgrade the brokers first"
+    );
+    Err(Verdict::stalled(Reason::Unsupported, text))
+}
+
+/// Explains how to upgrade to the available image.
+pub(super) fn advice(status: &ClusterStatus) -> Option<String> {
+    let image = status.available_image.as_ref()?;
+    Some(format!("the annotation {UPGRADE_TO}={image} moves them to the operator's image"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_version_is_read_off_the_metrics() {
+        let metrics =
+            "# TYPE vltava_broker_build info\nvltava_broker_build_info{version=\"1.2.3\"} 1\n";
+        assert_eq!(version_in(metrics), "1.2.3");
+        assert_eq!(version_in("vltava_broker_partitions 3\n"), FIRST_RELEASE);
+    }
+}

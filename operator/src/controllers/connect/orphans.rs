@@ -1,0 +1,103 @@
+//! Cleans up orphaned connectors. They are stored in a topic, so they outlive their Connector
+//! objects and even a recreated Connect.
+
+use std::collections::{BTreeMap, HashSet};
+
+use crds::connect::resource::Connect;
+use crds::connector::resource::{Connector, workers_name};
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt as _;
+
+use super::dereference::Live;
+use crate::clients::connect_rest::{ConnectRest, RestFailure};
+use crate::controllers::connector::is_marked;
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::names::connect as names;
+use crate::reconciler::context::Context;
+use crate::workload::{PodState, pod_state};
+
+/// Deletes operator-created connectors whose objects are gone, keeping those created over REST.
+/// Returns any obstacle.
+pub(super) async fn delete(
+    object: &Connect,
+    live: &Live,
+    ctx: &Context,
+) -> Result<Result<(), String>, ApiFailure> {
+    let (namespace, connect) = (object.namespace().unwrap_or_default(), object.name_any());
+    let (url, rest) = (&names::url(&connect, &namespace), live.rest(ctx));
+    // List connectors before objects, so that a missing object is known to be deleted.
+    let connectors = match rest.connectors(url).await {
+        Ok(connectors) => connectors,
+        Err(failure) => return Ok(Err(failure.to_string())),
+    };
+    let is_ours = |name: &str, config: &_| is_marked(config, &namespace, &connect, name);
+    let mut marked: Vec<_> = connectors.into_iter().filter(|(n, c)| is_ours(n, c)).collect();
+    if marked.is_empty() {
+        return Ok(Ok(()));
+    }
+    let there = objects(&connect, &namespace, ctx).await?;
+    marked.retain(|(name, _)| !there.contains(name));
+    for (name, _) in marked {
+        if let Err(why) = ctx.may_act(&namespace).await? {
+            return Ok(Err(why));
+        }
+        let workers = workers(&connect, &namespace, &live.pods);
+        if let Err(failure) = delete_on_leader(&rest, &workers, &name, |c| is_ours(&name, c)).await
+        {
+            return Ok(Err(failure.to_string()));
+        }
+        tracing::info!(namespace, connect, name, "deleted a connector, as its object is gone");
+    }
+    Ok(Ok(()))
+}
+
+/// An address for each ready worker.
+fn workers(connect: &str, namespace: &str, pods: &[Pod]) -> Vec<String> {
+    if pods.len() <= 1 {
+        return vec![names::url(connect, namespace)];
+    }
+    let ready = pods.iter().filter(|pod| pod_state(pod) == PodState::Ready);
+    ready.map(|pod| names::worker_url(connect, namespace, &pod.name_any())).collect()
+}
+
+/// Deletes a connector only if the leader shows the mark, since a lagging worker may show one that
+/// a user has since replaced. Disabling forwarding ensures that the worker is the leader.
+async fn delete_on_leader(
+    rest: &ConnectRest,
+    workers: &[String],
+    name: &str,
+    has_mark: impl Fn(&BTreeMap<String, String>) -> bool,
+) -> Result<(), RestFailure> {
+    let mut failure = RestFailure::Later(format!("no leader has connector {name} with the mark"));
+    for url in workers {
+        let deleted = match rest.config(url, name).await {
+            Ok(Some(config)) if has_mark(&config) => rest.delete_if_leader(url, name).await,
+            Ok(_) => continue,
+            Err(failure) => Err(failure),
+        };
+        match deleted {
+            Ok(()) => return Ok(()),
+            Err(last) => failure = last,
+        }
+    }
+    Err(failure)
+}
+
+/// Returns the names of the live Connectors that reference or own this Connect.
+async fn objects(
+    connect: &str,
+    namespace: &str,
+    ctx: &Context,
+) -> Result<HashSet<String>, ApiFailure> {
+    let mut names = HashSet::new();
+    api::each::<Connector>(&ctx.client, namespace, |object| {
+        let named = object.data.pointer("/spec/connectRef/name").and_then(|name| name.as_str());
+        let is_owner = object.data.pointer("/spec/workers").is_some()
+            && workers_name(&object.name_any()) == connect;
+        if (named == Some(connect) || is_owner) && !api::is_deleted(object) {
+            names.insert(object.name_any());
+        }
+    })
+    .await?;
+    Ok(names)
+}

@@ -1,0 +1,134 @@
+//! Step two: validates the spec and applies defaults, without I/O.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crds::connect::OPERATOR_KEYS;
+use crds::connect::resource::Connect;
+use crds::{Reason, Resources, Storage};
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, PodTemplateSpec};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use kube::{Resource as _, ResourceExt as _};
+
+use super::dereference::Live;
+use super::mounts::{self, Mount};
+use super::size;
+use crate::controllers::user::worker::Login;
+use crate::kubernetes::conditions::Verdict;
+use crate::names::connect as names;
+use crate::names::connect::internal_topics;
+use crate::reconciler::references::{cluster_serving, cluster_there};
+use crate::reconciler::remote::Remote;
+use crate::workload::{Image, PodExtras, live_claims, properties};
+
+/// Time for tasks to flush and commit on shutdown. Kafka's 5 s is too short to find a rescheduled
+/// broker. The pod's grace period is 30 s.
+const GRACEFUL_STOP_KEY: &str = "task.shutdown.graceful.timeout.ms";
+const GRACEFUL_STOP_MS: &str = "20000";
+
+/// The desired state. Later steps do not read the spec.
+#[derive(Clone, Debug)]
+pub(crate) struct Wanted {
+    pub(crate) name: String,
+    pub(crate) namespace: String,
+    pub(crate) owner: Option<OwnerReference>,
+    pub(crate) bootstrap: String,
+    /// `None` if the cluster has no authentication.
+    pub(crate) login: Option<Login>,
+    pub(crate) remote: Option<Arc<Remote>>,
+    pub(crate) group_id: String,
+    pub(crate) replicas: i32,
+    /// The reason that scaling beyond one worker is blocked.
+    pub(crate) stays_alone: Option<Verdict>,
+    /// Whether a worker may start while another runs, even a terminating one.
+    pub(crate) has_several: bool,
+    pub(crate) mounts: Vec<Mount>,
+    pub(crate) config: BTreeMap<String, String>,
+    pub(crate) storage: Storage,
+    pub(crate) resources: Option<Resources>,
+    pub(crate) pod: PodExtras,
+    pub(crate) image: Image,
+    /// The existing pod template.
+    pub(crate) template: Option<PodTemplateSpec>,
+    /// The existing volume claim templates, which are immutable.
+    pub(crate) claims: Option<Vec<PersistentVolumeClaim>>,
+}
+
+pub(crate) fn validate(
+    object: &Connect,
+    live: &Live,
+    default_image: &str,
+) -> Result<Wanted, Verdict> {
+    let spec = &object.spec;
+    if let Some(key) = spec.config.keys().find(|k| OPERATOR_KEYS.contains(&k.as_str())) {
+        let text = format!("spec.config may not set {key}: the operator sets it; remove it");
+        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+    }
+    if let Some(problem) = properties::not_one_line(&spec.config) {
+        return Err(Verdict::stalled(Reason::InvalidSpec, format!("spec.config: {problem}")));
+    }
+    let mounts = mounts::of(object)
+        .map_err(|invalid| Verdict::stalled(Reason::InvalidSpec, invalid.to_string()))?;
+    mounts::reject_cluster_keys(&live.mounted)?;
+    let owner = names::labels(&object.name_any()).owned_by(None);
+    live.claims
+        .iter()
+        .try_for_each(|claim| owner.check(claim))
+        .map_err(|conflict| conflict.verdict())?;
+    // New workers crash without a broker, while running ones tolerate an outage.
+    let reference = &spec.cluster_ref.name;
+    let cluster = match live.set {
+        None => cluster_serving(object, live.cluster.as_ref(), reference)?,
+        Some(_) => cluster_there(object, live.cluster.as_ref(), reference)?,
+    };
+    let name = object.name_any();
+    let mut config = internal_topics(&name);
+    config.insert(GRACEFUL_STOP_KEY.to_owned(), GRACEFUL_STOP_MS.to_owned());
+    config.extend(spec.config.clone());
+    let prefix = cluster.prefix();
+    for (key, topic) in &mut config {
+        if key.ends_with(".storage.topic") && !topic.trim().starts_with(prefix) {
+            *topic = format!("{prefix}{}", topic.trim());
+        }
+    }
+    mounts::add_provider(&mut config, &mounts);
+    let login = live.login.login(live.set.as_ref());
+    if let Some(key) = spec.config.keys().find(|key| login.is_some() && undoes_login(key)) {
+        let text = format!(
+            "spec.config may not set {key} on a protected cluster: the operator sets it; remove it"
+        );
+        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+    }
+    let kept = live.login.image_source(live.set.as_ref());
+    let image = Image::choose(spec.image.as_deref(), kept, default_image);
+    let stays_alone = size::refusal(spec.replicas, &image.name, live);
+    let replicas = if stays_alone.is_some() { 1 } else { spec.replicas };
+    Ok(Wanted {
+        namespace: object.namespace().unwrap_or_default(),
+        owner: object.controller_owner_ref(&()),
+        bootstrap: login.as_ref().map_or(cluster.bootstrap(), |login| &login.bootstrap).to_owned(),
+        login,
+        remote: cluster.remote().cloned(),
+        group_id: format!("{prefix}{}", names::group_id(&name)),
+        replicas,
+        stays_alone,
+        has_several: replicas > 1 || live.pods.len() > 1,
+        mounts,
+        config,
+        storage: spec.storage.clone(),
+        resources: spec.resources.clone(),
+        pod: PodExtras::of(spec.pod.as_ref())?,
+        image,
+        template: live.set.as_ref().and_then(|set| Some(set.spec.as_ref()?.template.clone())),
+        claims: live_claims(live.set.as_ref()),
+        name,
+    })
+}
+
+/// Returns whether a key would override the User's login and break worker or operator access.
+fn undoes_login(key: &str) -> bool {
+    let of_client = ["admin.", "consumer.", "producer."].iter().find_map(|c| key.strip_prefix(c));
+    let key = of_client.unwrap_or(key);
+    matches!(key, "rest.authentication" | "rest.super.users" | "security.protocol")
+        || ["ssl.keystore.", "ssl.truststore."].iter().any(|store| key.starts_with(store))
+}

@@ -1,0 +1,33 @@
+//! Delays connector changes on a secured cluster until the workers have the required ACLs.
+
+use crds::Reason;
+use crds::connector::resource::Connector;
+use kube::ResourceExt as _;
+
+use super::permissions::Needs;
+use super::plan::Live;
+use crate::controllers::user::worker::{self, Found, Kind};
+use crate::kubernetes::conditions::Verdict;
+
+/// Suffix of Kafka's authorization error names.
+const REJECTED: &str = "_AUTHORIZATION_FAILED";
+
+/// Returns a verdict if the configuration cannot be sent yet.
+pub(super) fn waits(object: &Connector, found: &Found) -> Option<Verdict> {
+    let user = found.user.as_ref().filter(|user| Kind::of_user(user).is_some())?;
+    let needs = Needs::of(object);
+    if let Some(problem) = needs.problem(object) {
+        return Some(Verdict::stalled(Reason::InvalidSpec, problem));
+    }
+    let text = format!("waiting for User {} to get the connector's ACLs", user.name_any());
+    (!worker::has_rights(user, &needs.rights)).then(|| Verdict::working(Reason::Applying, text))
+}
+
+/// Returns whether the connector or a task failed with an authorization error, which may be
+/// resolved by now.
+pub(super) fn was_rejected(live: &Live) -> bool {
+    live.info.as_ref().is_some_and(|info| {
+        let traces = info.tasks.iter().map(|task| &task.trace).chain([&info.connector.trace]);
+        traces.flatten().any(|trace| trace.contains(REJECTED))
+    })
+}

@@ -1,0 +1,63 @@
+//! Step four: reads the connector's state and sends changes to Connect.
+
+use crds::connect::resource::Connect;
+use futures_util::future::join_all;
+use kube::ResourceExt as _;
+
+use super::plan::{Change, Live};
+use super::validate::Wanted;
+use crate::clients::connect_rest::{ConnectRest, RestFailure, TaskInfo};
+use crate::names::connect as names;
+
+pub(crate) async fn look(
+    rest: &ConnectRest,
+    wanted: &Wanted,
+    connect: &Connect,
+) -> Result<Live, RestFailure> {
+    let config = rest.config(&wanted.url, &wanted.name).await?;
+    let mut info = match config {
+        Some(_) => rest.status(&wanted.url, &wanted.name).await?,
+        None => None,
+    };
+    if let Some(info) = &mut info {
+        add_messages(rest, &wanted.name, connect, &mut info.tasks).await;
+    }
+    Ok(Live { config, info })
+}
+
+/// Fetches each task's message from the worker that runs it, since workers do not share them.
+async fn add_messages(rest: &ConnectRest, name: &str, connect: &Connect, tasks: &mut [TaskInfo]) {
+    let workers = connect.status.as_ref().map_or(0, |status| status.replicas);
+    if workers <= 1 {
+        return;
+    }
+    let (group, namespace) = (connect.name_any(), connect.namespace().unwrap_or_default());
+    let runs_on = |task: &TaskInfo, pod: &str| {
+        task.worker_id.as_ref().and_then(|id| id.split('.').next()) == Some(pod)
+    };
+    let mut pods: Vec<_> = (0..workers).map(|ordinal| names::pod(&group, ordinal)).collect();
+    pods.retain(|pod| tasks.iter().any(|task| runs_on(task, pod)));
+    let urls: Vec<_> = pods.iter().map(|pod| names::worker_url(&group, &namespace, pod)).collect();
+    let responses = join_all(urls.iter().map(|url| rest.status(url, name))).await;
+    for (pod, response) in pods.iter().zip(responses) {
+        // The group reassigns the tasks of a worker that does not respond.
+        let Ok(Some(own)) = response else { continue };
+        for task in tasks.iter_mut().filter(|task| runs_on(task, pod)) {
+            task.message =
+                own.tasks.iter().find(|own| own.id == task.id).and_then(|own| own.message.clone());
+        }
+    }
+}
+
+pub(crate) async fn apply(
+    rest: &ConnectRest,
+    wanted: &Wanted,
+    change: &Change,
+) -> Result<(), RestFailure> {
+    let Wanted { name, url, config, state } = wanted;
+    match change {
+        Change::Create => rest.create(url, name, config, state.as_kafka()).await,
+        Change::Reconfigure => rest.reconfigure(url, name, config).await,
+        Change::Turn(verb) => rest.turn(url, name, verb).await,
+    }
+}

@@ -1,0 +1,104 @@
+//! Executes a Connector's annotation requests and updates its status details.
+
+use crds::connector::details::AUTO_RESTART;
+use crds::connector::resource::Connector;
+use crds::{ConnectorState, Reason};
+use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt as _;
+use serde_json::{Value, json};
+
+use super::plan::{self, Live};
+use super::request::{self, Situation};
+use super::send::send;
+use super::status_details::Stored;
+use super::validate::Wanted;
+use super::{access, auto_restart, status};
+use crate::clients::connect_rest::ConnectRest;
+use crate::kubernetes::api::ApiFailure;
+use crate::kubernetes::conditions::Verdict;
+use crate::names;
+use crate::reconciler::context::Context;
+
+/// Maximum size of the offsets in a status.
+const MAX_OFFSETS_BYTES: usize = 64 << 10;
+
+/// Sends at most one request. Returns a verdict that replaces the ready verdict or, if `Ready`,
+/// extends it.
+pub(super) async fn operate(
+    object: &Connector,
+    ctx: &Context,
+    rest: &ConnectRest,
+    wanted: &Wanted,
+    live: &Live,
+) -> Result<Option<Verdict>, ApiFailure> {
+    let Some(mut stored) = Stored::read(object, ctx).await? else { return Ok(None) };
+    let is_as_specified = live.info.is_some() && plan::plan(wanted, live).is_none();
+    let situation = Situation { is_new: stored.is_new, is_as_specified, state: wanted.state };
+    let mut details = stored.details.clone();
+    let tasks = live.info.as_ref().and_then(|info| i32::try_from(info.tasks.len()).ok());
+    details.task_count = tasks.or(details.task_count).or(Some(0));
+    details.selector = object.connect_name().map(|name| names::connect::labels(&name).query());
+    let next = request::next(&stored.annotations, &mut details, situation);
+    let may_restart = wants_auto_restart(&stored) || access::was_rejected(live);
+    let has_failed = is_as_specified && may_restart && has_failed(wanted, live);
+    let restarts = auto_restart::is_due(&mut details.auto_restart, has_failed, Timestamp::now());
+    if next.is_some() || restarts {
+        if let Err(why) = ctx.may_act(&object.namespace().unwrap_or_default()).await? {
+            return Ok(Some(Verdict::working(Reason::Applying, why)));
+        }
+        if !stored.write(object, ctx, &details).await? {
+            return Ok(Some(not_recorded()));
+        }
+    }
+    if restarts && let Err(failure) = rest.restart(&wanted.url, &wanted.name, true).await {
+        tracing::warn!(connector = wanted.name, %failure, "failed to restart a failed connector");
+    }
+    if let Some((kind, call)) = &next
+        && let Some(record) = kind.record(&mut details)
+    {
+        tracing::info!(
+            connector = wanted.name,
+            annotation = kind.annotation(),
+            "sending a request"
+        );
+        (record.result, record.message) = send(rest, wanted, call).await;
+    }
+    let is_suspended = is_as_specified && wanted.state != ConnectorState::Running;
+    let unchanged = details.offsets.take().filter(|_| next.is_none());
+    details.offsets = if is_suspended { offsets(rest, wanted).await.or(unchanged) } else { None };
+    let is_kept = stored.write(object, ctx, &details).await?;
+    let skipped = request::skipped(&stored.annotations, &mut details);
+    if !is_kept && skipped.is_some() {
+        return Ok(Some(not_recorded()));
+    }
+    let sent = next.map(|(kind, _)| format!("acting on annotation {}", kind.annotation()));
+    let failure = request::failure(&stored.annotations, &mut details);
+    let sent = sent.map(|text| Verdict::working(Reason::Applying, text));
+    Ok(failure.or(sent).or(skipped.map(Verdict::ready)))
+}
+
+fn not_recorded() -> Verdict {
+    let text = "requests cannot be recorded in the status: upgrade the CustomResourceDefinition of Connector";
+    Verdict::stalled(Reason::Unsupported, text)
+}
+
+fn wants_auto_restart(stored: &Stored) -> bool {
+    stored.annotations.get(AUTO_RESTART).is_some_and(|v| v.trim().eq_ignore_ascii_case("true"))
+}
+
+/// Whether the connector or a task has failed, and its worker will not start it again.
+fn has_failed(wanted: &Wanted, live: &Live) -> bool {
+    matches!(status::status(wanted, live).0, Verdict::Stalled(Reason::ConnectorFailed, _))
+}
+
+/// Returns the offsets for the status, or `None` if the workers do not respond.
+async fn offsets(rest: &ConnectRest, wanted: &Wanted) -> Option<String> {
+    let mut offsets = rest.offsets(&wanted.url, &wanted.name).await.ok()??;
+    // Sort to keep the status stable.
+    offsets.sort_by_cached_key(Value::to_string);
+    let text = json!({"offsets": offsets}).to_string();
+    Some(match text.len() {
+        ..=MAX_OFFSETS_BYTES => text,
+        _ => format!("too many to show: GET {}/connectors/{}/offsets", wanted.url, wanted.name),
+    })
+}

@@ -1,0 +1,146 @@
+//! Derives a connector's ACLs from its configuration. No I/O.
+
+use std::collections::BTreeMap;
+
+use crds::connector::resource::Connector;
+use crds::user::AclOperation::{Create, Delete, DescribeConfigs, Read, Write};
+use crds::user::AclResourceType::{Group, Topic};
+use crds::user::access::Access;
+use kube::ResourceExt as _;
+
+use super::topic_names::{self, list};
+use crate::controllers::user::Rights;
+
+type Config = BTreeMap<String, String>;
+
+/// A connector's required permissions.
+#[derive(Debug)]
+pub(crate) struct Needs {
+    pub(crate) rights: Rights,
+    /// The `access` field that must list topics that cannot be derived.
+    unknown: Option<&'static str>,
+}
+
+impl Needs {
+    pub(crate) fn of(object: &Connector) -> Self {
+        let mut needs = Self::of_config(&object.name_any(), &object.spec.config);
+        needs.rights.add_access(object.spec.access.as_ref());
+        needs
+    }
+
+    pub(crate) fn of_config(name: &str, config: &Config) -> Self {
+        let mut rights = Rights::default();
+        let value = |key: &str| config.get(key).map(|v| v.trim()).filter(|v| !v.is_empty());
+        let (topics, field, operations) = if is_sink(config) {
+            // Resetting offsets deletes the group.
+            rights.allow(Group, &format!("connect-{name}"), &[Read, Delete]);
+            let mut topics: Vec<_> = list(config, "topics").map(topic_names::whole).collect();
+            topics.extend(value("topics.regex").into_iter().flat_map(topic_names::of_regex));
+            (topics, "reads", [Read].as_slice())
+        } else {
+            (topic_names::of_source(config), "writes", [Write, Create].as_slice())
+        };
+        topics.iter().flatten().for_each(|topic| rights.allow(Topic, topic, operations));
+        for (key, operations) in [
+            ("errors.deadletterqueue.topic.name", [Write, Create].as_slice()),
+            ("offsets.storage.topic", &[Read, Write, Create, DescribeConfigs]),
+        ] {
+            if let Some(topic) = value(key).and_then(topic_names::whole) {
+                rights.allow(Topic, &topic, operations);
+            }
+        }
+        let is_known = !topics.is_empty() && topics.iter().all(Option::is_some);
+        Self { rights, unknown: (!is_known).then_some(field) }
+    }
+
+    /// Explains what the user must add for the connector to work.
+    pub(crate) fn problem(&self, object: &Connector) -> Option<String> {
+        let field = self.unknown?;
+        let names = |access: &Access| {
+            !(if field == "reads" { &access.reads } else { &access.writes }).is_empty()
+        };
+        let is_given = object.spec.access.as_ref().is_some_and(names);
+        (!is_given).then(|| {
+            format!(
+                "the config of Connector {} does not show all topics that it {field}, and the cluster allows only those that are \
+                 named: list them in its spec.access.{field}",
+                object.name_any()
+            )
+        })
+    }
+}
+
+/// Returns whether the configuration names topics to consume.
+pub(super) fn is_sink(config: &Config) -> bool {
+    ["topics", "topics.regex"]
+        .iter()
+        .any(|key| config.get(*key).is_some_and(|v| !v.trim().is_empty()))
+}
+
+/// Returns the consumer group of a sink, or `None` for a source.
+pub(crate) fn consumer_group(object: &Connector) -> Option<String> {
+    let config = &object.spec.config;
+    let custom = config.get("consumer.override.group.id").map(|group| group.trim().to_owned());
+    is_sink(config).then(|| custom.unwrap_or_else(|| format!("connect-{}", object.name_any())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the granted topics, with `?` for unknown ones.
+    fn topics(config: &[(&str, &str)]) -> String {
+        let config = config.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
+        let needs = Needs::of_config("x", &config);
+        let entries = needs.rights.entries().into_iter().filter(|e| e.resource.type_ == Topic);
+        let names = entries.map(|entry| {
+            let is_prefix = entry.resource.pattern_type == crds::user::PatternType::Prefix;
+            entry.resource.name.unwrap() + if is_prefix { "*" } else { "" }
+        });
+        names.chain(needs.unknown.map(|_| "?".to_owned())).collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn a_sink_reads_what_it_names_and_no_more() {
+        let letters = ("errors.deadletterqueue.topic.name", "bad");
+        assert_eq!(topics(&[("topics", "a, b"), letters]), "a b bad");
+        assert_eq!(topics(&[("topics", "*")]), "?");
+        assert_eq!(topics(&[("topics", "${dir:/mnt/x:topics}")]), "?");
+        for (regex, expected) in [
+            (r"shop\..*", "shop.*"),
+            ("^orders", "orders"),
+            ("orders?", "order*"),
+            ("a+b", "a*"),
+            ("ab{0,2}", "a*"),
+            ("a.b|c-(d|e)|f[|]", "a* c-* f*"),
+            (".*-orders", "?"),
+            ("(?i)orders|b", "?"),
+            ("a(?i)b|c", "?"),
+            (r"a\d", "a*"),
+        ] {
+            assert_eq!(topics(&[("topics.regex", regex)]), expected, "{regex}");
+        }
+    }
+
+    #[test]
+    fn a_source_writes_where_its_routers_may_send() {
+        assert_eq!(topics(&[("topic.prefix", "db-")]), "db-*");
+        assert_eq!(topics(&[("table.whitelist", "public.orders,users")]), "orders users");
+        assert_eq!(topics(&[("file", "in.txt")]), "?");
+        let routed = |type_, key, value| {
+            topics(&[
+                ("topic", "a"),
+                ("transforms", "t"),
+                ("transforms.t.type", type_),
+                (key, value),
+            ])
+        };
+        let regex = |to| routed("x.RegexRouter", "transforms.t.replacement", to);
+        assert_eq!(
+            [regex("b"), regex("b-$1"), regex("$0-b"), regex("$1")],
+            ["a b", "a b-*", "a a-b", "a ?"]
+        );
+        assert_eq!(routed("TimestampRouter", "other", ""), "a a-*");
+        assert_eq!(routed("TimestampRouter", "transforms.t.topic.format", "${timestamp}-a"), "a ?");
+    }
+}

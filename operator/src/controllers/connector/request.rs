@@ -1,0 +1,166 @@
+//! Selects the next annotation request. No I/O.
+//!
+//! Requests are recorded in the status before being sent, so each is sent at most once. Requests
+//! that cannot run are recorded too, so that they do not take effect unexpectedly later.
+
+use std::collections::BTreeMap;
+
+use crds::connector::details::{
+    ALTER_OFFSETS, ConnectorDetails, RESET_OFFSETS, RESTART, Request, RequestResult,
+};
+use crds::{ConnectorState, Reason};
+use serde_json::Value;
+
+use crate::kubernetes::conditions::Verdict;
+use crate::workload::hash;
+
+/// Maximum length of a value stored verbatim in the status.
+const MAX_ID_BYTES: usize = 64;
+/// Number of earlier values remembered, so that a Git revert repeats no request.
+const MAX_EARLIER: usize = 16;
+
+type Annotations = BTreeMap<String, String>;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    ResetOffsets,
+    AlterOffsets,
+    Restart,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Call {
+    ResetOffsets,
+    AlterOffsets(Value),
+    Restart,
+}
+
+/// The connector state that requests depend on.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Situation {
+    /// Whether this is the object's first reconcile. It may have been recreated with a stale
+    /// annotation.
+    pub(super) is_new: bool,
+    /// Whether the connector has the configuration and the state of the spec.
+    pub(super) is_as_specified: bool,
+    pub(super) state: ConnectorState,
+}
+
+impl Kind {
+    /// All kinds, in execution order.
+    const ALL: [Self; 3] = [Self::ResetOffsets, Self::AlterOffsets, Self::Restart];
+
+    pub(super) fn annotation(self) -> &'static str {
+        match self {
+            Self::ResetOffsets => RESET_OFFSETS,
+            Self::AlterOffsets => ALTER_OFFSETS,
+            Self::Restart => RESTART,
+        }
+    }
+
+    pub(super) fn record(self, details: &mut ConnectorDetails) -> &mut Option<Request> {
+        match self {
+            Self::ResetOffsets => &mut details.reset_offsets,
+            Self::AlterOffsets => &mut details.alter_offsets,
+            Self::Restart => &mut details.restart,
+        }
+    }
+
+    fn value(self, annotations: &Annotations) -> Option<&str> {
+        annotations.get(self.annotation()).map(|value| value.trim()).filter(|v| !v.is_empty())
+    }
+
+    /// Returns the record of the annotation's current value.
+    fn current<'a>(
+        self,
+        annotations: &Annotations,
+        details: &'a mut ConnectorDetails,
+    ) -> Option<&'a Request> {
+        let id = id(self.value(annotations)?);
+        self.record(details).as_ref().filter(|last| last.id == id)
+    }
+
+    fn call(self, value: &str, state: ConnectorState) -> Result<Call, String> {
+        match self {
+            Self::Restart => Ok(Call::Restart),
+            _ if state != ConnectorState::Stopped => {
+                Err("offsets can be changed only while spec.state is stopped".to_owned())
+            }
+            Self::ResetOffsets => Ok(Call::ResetOffsets),
+            Self::AlterOffsets => serde_json::from_str(value)
+                .map(Call::AlterOffsets)
+                .map_err(|error| format!("the value is not JSON: {error}")),
+        }
+    }
+}
+
+fn id(value: &str) -> String {
+    if value.len() <= MAX_ID_BYTES { value.to_owned() } else { hash::of([value]) }
+}
+
+/// The ids of a request and of those before it, the latest first.
+fn ids(last: &Request) -> Vec<String> {
+    std::iter::once(&last.id).chain(&last.earlier).cloned().collect()
+}
+
+/// Records new requests in `details` up to the first one to send, and returns it.
+pub(super) fn next(
+    annotations: &Annotations,
+    details: &mut ConnectorDetails,
+    situation: Situation,
+) -> Option<(Kind, Call)> {
+    for kind in Kind::ALL {
+        let Some(value) = kind.value(annotations) else { continue };
+        let (record, id) = (kind.record(details), id(value));
+        if record.as_ref().is_some_and(|last| last.id == id) {
+            continue;
+        }
+        let mut earlier = record.as_ref().map(ids).unwrap_or_default();
+        let is_repeated = earlier.contains(&id);
+        earlier.retain(|other| *other != id);
+        earlier.truncate(MAX_EARLIER);
+        let (result, message, call) = match kind.call(value, situation.state) {
+            _ if situation.is_new || is_repeated => (RequestResult::Skipped, None, None),
+            Err(why) => (RequestResult::Failed, Some(why), None),
+            Ok(_) if !situation.is_as_specified => continue,
+            Ok(call) => (RequestResult::Sent, None, Some(call)),
+        };
+        *record = Some(Request { id, result, message, earlier });
+        if let Some(call) = call {
+            return Some((kind, call));
+        }
+    }
+    None
+}
+
+/// Returns the verdict for a failed or unconfirmed request while its annotation remains.
+pub(super) fn failure(
+    annotations: &Annotations,
+    details: &mut ConnectorDetails,
+) -> Option<Verdict> {
+    Kind::ALL.into_iter().find_map(|kind| {
+        let last = kind.current(annotations, details)?;
+        let why = match last.result {
+            RequestResult::Done | RequestResult::Skipped => return None,
+            RequestResult::Failed => last.message.as_deref().unwrap_or_default(),
+            RequestResult::Sent => last.message.as_deref().unwrap_or(
+                "the operator was interrupted, and does not know whether it was carried out",
+            ),
+        };
+        let text =
+            format!("annotation {}: {why}; give it a new value, or remove it", kind.annotation());
+        Some(Verdict::stalled(Reason::ConnectorRefused, text))
+    })
+}
+
+/// Names the annotations whose values were skipped.
+pub(super) fn skipped(annotations: &Annotations, details: &mut ConnectorDetails) -> Option<String> {
+    let is_skipped = |kind: &Kind| {
+        kind.current(annotations, details).is_some_and(|last| last.result == RequestResult::Skipped)
+    };
+    let names: Vec<_> = Kind::ALL.into_iter().filter(is_skipped).map(Kind::annotation).collect();
+    (!names.is_empty()).then(|| format!("skipped until given a new value: {}", names.join(", ")))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,108 @@
+//! Sends annotation requests, retrying only where that is safe.
+
+use std::time::Duration;
+
+use crds::connector::details::RequestResult;
+
+use super::request::Call;
+use super::validate::Wanted;
+use crate::clients::connect_rest::{ConnectRest, RestFailure};
+
+/// Attempts per offset change. All run in one reconcile, so the connector cannot resume in between.
+const OFFSETS_ATTEMPTS: usize = 3;
+/// Attempts for an unaccepted restart. Each waits 10 s for a leader, so together they outlast a
+/// lost leader's session.
+const RESTART_ATTEMPTS: usize = 4;
+const RETRY_DELAY: Duration = Duration::from_secs(2);
+
+/// A request's result and message.
+type Outcome = (RequestResult, Option<String>);
+
+pub(super) async fn send(rest: &ConnectRest, wanted: &Wanted, call: &Call) -> Outcome {
+    let Wanted { url, name, .. } = wanted;
+    let mut attempts = Attempts::new(call);
+    loop {
+        let answer = match call {
+            Call::ResetOffsets => rest.reset_offsets(url, name).await,
+            Call::AlterOffsets(offsets) => rest.alter_offsets(url, name, offsets).await,
+            Call::Restart => rest.restart(url, name, false).await,
+        };
+        if let Some(outcome) = attempts.after(answer) {
+            return outcome;
+        }
+        tokio::time::sleep(RETRY_DELAY).await;
+    }
+}
+
+struct Attempts {
+    left: usize,
+    /// Offset changes are idempotent, but restarts are not.
+    is_idempotent: bool,
+    may_be_done: bool,
+}
+
+impl Attempts {
+    fn new(call: &Call) -> Self {
+        let is_idempotent = *call != Call::Restart;
+        let left = if is_idempotent { OFFSETS_ATTEMPTS } else { RESTART_ATTEMPTS };
+        Self { left, is_idempotent, may_be_done: false }
+    }
+
+    /// Returns `None` to retry.
+    fn after(&mut self, answer: Result<(), RestFailure>) -> Option<Outcome> {
+        let Err(failure) = answer else { return Some((RequestResult::Done, None)) };
+        self.left = self.left.saturating_sub(1);
+        let may_repeat = match failure {
+            RestFailure::Refused(_) => false,
+            // An offset change can return 409 after a partial write.
+            RestFailure::NotTaken(_) if !self.is_idempotent => true,
+            RestFailure::NotTaken(_) | RestFailure::Later(_) => {
+                self.may_be_done = true;
+                self.is_idempotent
+            }
+        };
+        if may_repeat && self.left > 0 {
+            None
+        } else if self.may_be_done {
+            let message = format!("it may or may not have been carried out: {failure}");
+            Some((RequestResult::Sent, Some(message)))
+        } else {
+            Some((RequestResult::Failed, Some(failure.to_string())))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use RequestResult::{Done, Failed, Sent};
+
+    use super::*;
+
+    /// Returns the result after these statuses, of which only the last may be final.
+    fn result(call: &Call, statuses: &[u16]) -> RequestResult {
+        let answer = |status: &u16| match status {
+            200 => Ok(()),
+            400 => Err(RestFailure::Refused(String::new())),
+            409 => Err(RestFailure::NotTaken(String::new())),
+            _ => Err(RestFailure::Later(String::new())),
+        };
+        let (mut attempts, (last, earlier)) = (Attempts::new(call), statuses.split_last().unwrap());
+        assert!(earlier.iter().all(|status| attempts.after(answer(status)).is_none()));
+        attempts.after(answer(last)).unwrap().0
+    }
+
+    #[test]
+    fn retries_restart_only_if_not_accepted() {
+        assert_eq!(result(&Call::Restart, &[409, 409, 200]), Done);
+        assert_eq!(result(&Call::Restart, &[409, 500]), Sent);
+        assert_eq!(result(&Call::Restart, &[409; RESTART_ATTEMPTS]), Failed);
+    }
+
+    #[test]
+    fn rejection_after_ambiguous_attempt_keeps_result_unknown() {
+        assert_eq!(result(&Call::ResetOffsets, &[400]), Failed);
+        assert_eq!(result(&Call::ResetOffsets, &[500, 400]), Sent);
+        assert_eq!(result(&Call::ResetOffsets, &[500, 409, 200]), Done);
+        assert_eq!(result(&Call::ResetOffsets, &[500; OFFSETS_ATTEMPTS]), Sent);
+    }
+}

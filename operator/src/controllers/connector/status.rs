@@ -1,0 +1,221 @@
+//! Computes the status of the connector and its tasks.
+
+use std::collections::BTreeMap;
+
+use client::secret::{HIDDEN, secrets_of};
+use crds::connector::{TaskStatus, is_blocked, is_starting};
+use crds::{ConnectorState, ConnectorStatus, Reason};
+
+use super::plan::Live;
+use super::validate::Wanted;
+use crate::clients::connect_rest::ConnectorInfo;
+use crate::kubernetes::conditions::Verdict;
+
+/// Shorter secrets are not redacted, since they would match ordinary text.
+const MIN_SECRET_CHARS: usize = 3;
+const MAX_TRACE_CHARS: usize = 400;
+/// Trace prefix of a failure that the worker will retry.
+const TRYING_AGAIN: &str = "trying again: ";
+const MAX_TASKS: usize = 100;
+
+pub(crate) fn status(wanted: &Wanted, live: &Live) -> (Verdict, ConnectorStatus) {
+    match &live.info {
+        Some(info) => (verdict(wanted, info), copy(info, &wanted.config)),
+        None => (starting("the workers have not started it yet"), ConnectorStatus::default()),
+    }
+}
+
+fn verdict(wanted: &Wanted, info: &ConnectorInfo) -> Verdict {
+    if let Some(text) = failure(info, &wanted.config) {
+        let tasks = info.tasks.iter().map(|task| (&task.state, &task.trace));
+        let mut all = tasks.chain([(&info.connector.state, &info.connector.trace)]);
+        let is_final =
+            |trace: &Option<String>| !trace.as_ref().is_some_and(|t| t.starts_with(TRYING_AGAIN));
+        return match all.any(|(state, trace)| state == "FAILED" && is_final(trace)) {
+            true => Verdict::stalled(Reason::ConnectorFailed, text),
+            false => Verdict::working(Reason::ConnectorFailed, text),
+        };
+    }
+    let running = info.tasks.iter().filter(|t| t.state == "RUNNING").count();
+    let state = info.connector.state.as_str();
+    match wanted.state {
+        ConnectorState::Running
+            if state == "RUNNING" && running > 0 && running == info.tasks.len() =>
+        {
+            let blocked = info.tasks.iter().find_map(|task| {
+                Some((task.id, task.message.as_deref().filter(|message| is_blocked(message))?))
+            });
+            if let Some((id, message)) = blocked {
+                let text =
+                    format!("task {id} moves no data: {}", first_line(message, &wanted.config));
+                return Verdict::working(Reason::ConnectorFailed, text);
+            }
+            let notes = notes(info, &wanted.config);
+            let text = format!("{running} of {running} tasks run{notes}");
+            let mut messages = info.tasks.iter().filter_map(|task| task.message.as_deref());
+            if messages.any(is_starting) { starting(&text) } else { Verdict::ready(text) }
+        }
+        ConnectorState::Running => starting(&format!(
+            "the connector is {state}, {running} of {} tasks run",
+            info.tasks.len()
+        )),
+        suspended if state == suspended.as_kafka() => Verdict::Ready(
+            Reason::ConnectorSuspended,
+            format!("{}, as specified", state.to_lowercase()),
+        ),
+        suspended => {
+            starting(&format!("the connector is {state} and will be {}", suspended.as_kafka()))
+        }
+    }
+}
+
+fn starting(text: &str) -> Verdict {
+    Verdict::working(Reason::ConnectorStarting, text)
+}
+
+/// The first failure, of the connector or of a task.
+fn failure(info: &ConnectorInfo, config: &BTreeMap<String, String>) -> Option<String> {
+    let line = |trace: &Option<String>| first_line(trace.as_deref().unwrap_or("no trace"), config);
+    if info.connector.state == "FAILED" {
+        return Some(format!("the connector failed: {}", line(&info.connector.trace)));
+    }
+    let task = info.tasks.iter().find(|t| t.state == "FAILED")?;
+    Some(format!("task {} failed: {}", task.id, line(&task.trace)))
+}
+
+/// Collects messages from running tasks, such as that a file was reread.
+fn notes(info: &ConnectorInfo, config: &BTreeMap<String, String>) -> String {
+    let noted = info.tasks.iter().filter_map(|task| Some((task.id, task.message.as_deref()?)));
+    noted.map(|(id, note)| format!("; task {id}: {}", first_line(note, config))).collect()
+}
+
+/// Copies the workers' status with secrets redacted.
+pub(crate) fn copy(info: &ConnectorInfo, config: &BTreeMap<String, String>) -> ConnectorStatus {
+    let task = |task: &crate::clients::connect_rest::TaskInfo| TaskStatus {
+        id: task.id,
+        state: task.state.clone(),
+        worker: task.worker_id.clone(),
+        trace: task.trace.as_deref().filter(|t| !t.is_empty()).map(|t| first_line(t, config)),
+    };
+    let mut tasks: Vec<_> = info.tasks.iter().take(MAX_TASKS).map(task).collect();
+    tasks.sort_by_key(|t| t.id);
+    tasks.dedup_by_key(|t| t.id);
+    let running = tasks.iter().filter(|t| t.state == "RUNNING").count();
+    ConnectorStatus {
+        state: Some(info.connector.state.clone()),
+        tasks_running: Some(format!("{running}/{}", info.tasks.len())),
+        tasks,
+        ..Default::default()
+    }
+}
+
+/// Returns the first line of a trace, truncated and redacted.
+fn first_line(trace: &str, config: &BTreeMap<String, String>) -> String {
+    let mut line = trace.trim().lines().next().unwrap_or_default().to_owned();
+    let secrets = config.iter().flat_map(|(key, value)| secrets_of(key, value));
+    for secret in secrets.filter(|secret| secret.chars().count() >= MIN_SECRET_CHARS) {
+        line = line.replace(secret, HIDDEN);
+    }
+    line.chars().take(MAX_TRACE_CHARS).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn wanted(state: ConnectorState) -> Wanted {
+        let config = BTreeMap::from([("connection.password".to_owned(), "hunter2".to_owned())]);
+        Wanted { name: "in".into(), url: "http://c".into(), config, state }
+    }
+
+    fn look(spec: ConnectorState, info: serde_json::Value) -> (Verdict, ConnectorStatus) {
+        let info = serde_json::from_value(info).unwrap();
+        status(&wanted(spec), &Live { config: None, info: Some(info) })
+    }
+
+    #[test]
+    fn a_connector_is_ready_with_all_its_tasks() {
+        let (verdict, status) = look(
+            ConnectorState::Running,
+            serde_json::json!({"connector": {"state": "RUNNING", "worker_id": "w"}, "tasks": [{"id": 0, "state": "RUNNING", "worker_id": "w:1"}]}),
+        );
+        assert_eq!(verdict, Verdict::ready("1 of 1 tasks run"));
+        assert_eq!(status.tasks_running.as_deref(), Some("1/1"));
+        assert_eq!(status.tasks[0].worker.as_deref(), Some("w:1"));
+    }
+
+    #[test]
+    fn message_includes_notes_of_running_tasks() {
+        let message = "in.txt was changed before byte 5, so it was read from its start";
+        let (verdict, _) = look(
+            ConnectorState::Running,
+            serde_json::json!({"connector": {"state": "RUNNING"}, "tasks": [
+                {"id": 0, "state": "RUNNING", "message": message}, {"id": 1, "state": "RUNNING"}]}),
+        );
+        assert_eq!(verdict, Verdict::ready(format!("2 of 2 tasks run; task 0: {message}")));
+    }
+
+    #[test]
+    fn without_tasks_it_is_still_starting() {
+        let (verdict, _) = look(
+            ConnectorState::Running,
+            serde_json::json!({"connector": {"state": "RUNNING"}, "tasks": []}),
+        );
+        assert_eq!(verdict.reason(), Reason::ConnectorStarting);
+    }
+
+    #[test]
+    fn retrying_task_does_not_stall() {
+        let (verdict, _) = look(
+            ConnectorState::Running,
+            serde_json::json!({"connector": {"state": "RUNNING"}, "tasks": [
+                {"id": 0, "state": "FAILED", "trace": "trying again: no database"}]}),
+        );
+        assert_eq!(
+            verdict,
+            Verdict::working(Reason::ConnectorFailed, "task 0 failed: trying again: no database")
+        );
+    }
+
+    #[test]
+    fn a_failed_task_stalls_with_one_line_and_no_secret() {
+        let (verdict, status) = look(
+            ConnectorState::Running,
+            serde_json::json!({"connector": {"state": "RUNNING"}, "tasks": [
+                {"id": 0, "state": "FAILED", "trace": "java.lang.X: no access for hunter2\n\tat a.b.C"}]}),
+        );
+        assert_eq!(
+            verdict,
+            Verdict::stalled(
+                Reason::ConnectorFailed,
+                "task 0 failed: java.lang.X: no access for [hidden]"
+            )
+        );
+        assert_eq!(status.tasks[0].trace.as_deref(), Some("java.lang.X: no access for [hidden]"));
+    }
+
+    #[test]
+    fn every_secret_that_a_worker_hides_is_hidden_in_a_trace() {
+        let config = [
+            ("db.passwd", "hunter2"),
+            ("db.url", "jdbc:x://db/shop?user=me&password=hunter3"),
+            ("topic", "lines"),
+        ];
+        let config = config.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
+        let trace = "jdbc:x://db/shop?user=me&password=hunter3 and hunter2 did not pass for lines";
+        assert_eq!(
+            first_line(trace, &config),
+            "jdbc:x://db/shop?user=me&password=[hidden] and [hidden] did not pass for lines"
+        );
+    }
+
+    #[test]
+    fn paused_connector_matches_spec() {
+        let info = serde_json::json!({"connector": {"state": "PAUSED"}, "tasks": [{"id": 0, "state": "PAUSED"}]});
+        let (verdict, _) = look(ConnectorState::Paused, info);
+        assert_eq!(
+            verdict,
+            Verdict::Ready(Reason::ConnectorSuspended, "paused, as specified".into())
+        );
+    }
+}

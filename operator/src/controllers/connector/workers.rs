@@ -1,0 +1,128 @@
+//! Manages a Connector's dedicated Connect, which is garbage collected with it.
+//!
+//! Uses create and replace, since an apply could take over a concurrently created Connect.
+
+use crds::Reason;
+use crds::connect::resource::{Connect, ConnectSpec};
+use crds::connector::resource::{Connector, Workers, workers_name};
+use crds::pod::PodSettings;
+use kube::{Resource as _, ResourceExt as _};
+
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::conditions::{self, Verdict};
+use crate::kubernetes::inherit;
+use crate::kubernetes::labels::{CONNECTOR_KEY, Labels};
+use crate::kubernetes::ownership::{Owner, owner_of};
+use crate::names::connect::group_id;
+use crate::reconciler::Reconciled as _;
+use crate::reconciler::context::Context;
+
+const CONFIG_TOPIC: &str = "config.storage.topic";
+
+/// Creates or updates the dedicated Connect, if any, and returns it.
+pub(super) async fn apply(
+    object: &Connector,
+    found: Option<Connect>,
+    ctx: &Context,
+) -> Result<Option<Connect>, ApiFailure> {
+    let Some(next) = next(object, found.as_ref()) else { return Ok(found) };
+    let written = match found {
+        None => api::create(&ctx.client, Connector::MANAGER, &next).await?,
+        Some(_) => api::replace(&ctx.client, Connector::MANAGER, &next).await?,
+    };
+    Ok(Some(written))
+}
+
+/// The Connect to write, if one has to be written.
+fn next(object: &Connector, found: Option<&Connect>) -> Option<Connect> {
+    let workers = object.spec.workers.as_ref().filter(|_| object.spec.connect_ref.is_none())?;
+    let Some(found) = found else {
+        let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
+        let metadata =
+            labels(&name).meta(workers_name(&name), &namespace, object.controller_owner_ref(&()));
+        return Some(Connect { metadata, spec: spec(object, workers, None), status: None });
+    };
+    let spec = spec(object, workers, Some(&found.spec));
+    let mut next =
+        Connect { metadata: owner(object).adopt(&found.metadata), spec, ..found.clone() };
+    inherit::stamp(&mut next.metadata);
+    (next != *found && refusal(object, found).is_none() && !api::is_deleted(found)).then_some(next)
+}
+
+/// Preserves the Connect's image, pod settings and configuration, except for the config topic.
+/// `workers.pod` overrides the placement.
+fn spec(object: &Connector, workers: &Workers, found: Option<&ConnectSpec>) -> ConnectSpec {
+    let mut spec = found.cloned().unwrap_or_else(|| ConnectSpec::new(workers.cluster_ref.clone()));
+    spec.cluster_ref = workers.cluster_ref.clone();
+    spec.replicas = workers.replicas;
+    spec.storage = workers.storage.clone();
+    spec.resources.clone_from(&workers.resources);
+    if let Some(placement) = workers.pod.clone() {
+        let mut pod = spec.pod.take().unwrap_or_default();
+        pod.node_selector = placement.node_selector;
+        pod.topology_spread_constraints = placement.topology_spread_constraints;
+        spec.pod = (pod != PodSettings::default()).then_some(pod);
+    }
+    // The topic is unique per object, so that workers never start a deleted Connector's connector.
+    // Restored workers keep theirs, although the UID has changed.
+    let prefix = format!("{}-configs-", group_id(&workers_name(&object.name_any())));
+    let topic = spec.config.entry(CONFIG_TOPIC.to_owned()).or_default();
+    if !topic.starts_with(&prefix) {
+        *topic = prefix + &object.uid().unwrap_or_default();
+    }
+    spec
+}
+
+/// Returns a verdict if the Connector needs a dedicated Connect but does not own this one, or
+/// another Connector owns it.
+pub(super) fn refusal(object: &Connector, connect: &Connect) -> Option<Verdict> {
+    if object.spec.workers.is_some() {
+        return owner(object).check(connect).err().map(|conflict| {
+            if conflict.is_transient() {
+                Verdict::working(Reason::ConnectNotReady, conflict.to_string())
+            } else {
+                conflict.verdict()
+            }
+        });
+    }
+    let (_, other) = owner_of(&connect.metadata).filter(|(kind, _)| *kind == Connector::KIND)?;
+    // An administrator may have orphaned the Connect to share it.
+    connect.owner_references().first()?;
+    let name = connect.name_any();
+    let text = format!("Connect {name} runs Connector {other} and no other: use another Connect");
+    Some(Verdict::stalled(Reason::Conflict, text))
+}
+
+/// Whether this Connect is to run the Connector.
+pub(crate) fn runs_on(object: &Connector, connect: &Connect) -> bool {
+    object.connect_name() == connect.metadata.name && refusal(object, connect).is_none()
+}
+
+fn labels(connector: &str) -> Labels<'_> {
+    Labels { owner_key: CONNECTOR_KEY, owner: connector, component: "connect" }
+}
+
+fn owner(object: &Connector) -> Owner {
+    labels(&object.name_any()).owned_by(object.controller_owner_ref(&()))
+}
+
+/// Surfaces an unready dedicated Connect in the Connector's status, where users look.
+pub(super) fn unready(object: &Connector, connect: &Connect) -> Option<Verdict> {
+    object.spec.workers.as_ref()?;
+    let generation = connect.metadata.generation;
+    let status = connect.status.as_ref().filter(|status| status.observed_generation == generation);
+    let conditions = status.map(|status| status.conditions.as_slice()).unwrap_or_default();
+    if conditions::is_ready(conditions, generation) {
+        return None;
+    }
+    let ready = conditions.iter().find(|condition| condition.type_ == "Ready");
+    let why = ready.map_or("waiting for the operator", |ready| ready.message.as_str());
+    let text = format!("Connect {}: {why}", connect.name_any());
+    Some(match conditions::is_stalled(conditions) {
+        true => Verdict::stalled(Reason::ConnectNotReady, text),
+        false => Verdict::working(Reason::ConnectNotReady, text),
+    })
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,19 @@
+//! One controller per kind, and the publisher of consumer [`lag`].
+//!
+//! Each controller has the same steps: *dereference* (reads), *validate* (pure), *build* or *plan*
+//! (pure), *apply*, then *status*. [`crate::reconciler`] runs them.
+
+pub(crate) mod cluster;
+pub(crate) mod connect;
+pub(crate) mod connector;
+pub(crate) mod lag;
+pub(crate) mod rebalance;
+pub(crate) mod remote;
+pub(crate) mod schema;
+pub(crate) mod schema_registry;
+pub(crate) mod streams_app;
+pub(crate) mod topic;
+pub(crate) mod user;
+
+#[cfg(test)]
+mod tests;

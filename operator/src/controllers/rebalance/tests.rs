@@ -1,0 +1,389 @@
+//! Complete rebalances, including cancellation and crashes before status writes.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
+
+use crds::Reason;
+use crds::rebalance::RebalancePhase;
+
+use super::*;
+use crate::clients::safety::{BandwidthAnswer, MovesAnswer, ProposalAnswer, ProposedMoveAnswer};
+
+/// A model of misplaced and moving partitions.
+#[derive(Clone, Default)]
+struct World {
+    misplaced: u64,
+    moving: u64,
+    silent: bool,
+    stops: usize,
+    /// The current throttle.
+    limit: Option<u64>,
+    /// The throttles in effect when moves started.
+    seen: BTreeSet<Option<u64>>,
+}
+
+struct Played(Mutex<World>);
+
+impl Brokers for Played {
+    async fn ask(&self, question: &Question) -> Result<Answer, SafetyFailure> {
+        let world = self.0.lock().unwrap();
+        if world.silent {
+            return Err(SafetyFailure::Unknown("no answer".into()));
+        }
+        Ok(match question {
+            Question::Proposal => Answer::Proposal(ProposalAnswer {
+                moves: world.misplaced,
+                bytes: world.misplaced * 1024,
+                partitions: (0..100)
+                    .map(|partition| ProposedMoveAnswer { partition, ..Default::default() })
+                    .collect(),
+                blocked: Vec::new(),
+                notes: vec!["traffic is not known".into()],
+            }),
+            Question::Bandwidth => Answer::Bandwidth(BandwidthAnswer {
+                bytes_per_second: world.limit.map(|limit| limit as i64),
+            }),
+            Question::Registered => Answer::Registered(vec![0, 1, 2]),
+            other => panic!("asked {other:?}"),
+        })
+    }
+
+    async fn order(&self, order: &Order) -> Result<Done, SafetyFailure> {
+        let mut world = self.0.lock().unwrap();
+        if world.silent {
+            return Err(SafetyFailure::Unknown("no answer".into()));
+        }
+        match order {
+            Order::Limit(limit) => {
+                world.limit = *limit;
+                Ok(Done::Done)
+            }
+            Order::Spread => {
+                if world.misplaced > 0 {
+                    let limit = world.limit;
+                    world.seen.insert(limit);
+                }
+                world.moving = 0;
+                let planned = world.misplaced.min(2);
+                (world.misplaced, world.moving) = (world.misplaced - planned, planned);
+                Ok(Done::Moves(MovesAnswer {
+                    planned,
+                    moving: planned,
+                    left: world.misplaced + planned,
+                    bytes_left: 0,
+                    blocked: Vec::new(),
+                }))
+            }
+            Order::StopMoves(ids) => {
+                assert_eq!(*ids, [0, 1, 2]);
+                world.stops += 1;
+                world.misplaced += std::mem::take(&mut world.moving);
+                Ok(Done::Done)
+            }
+            other => panic!("told {other:?}"),
+        }
+    }
+}
+
+/// A Rebalance, its brokers and its stored status.
+struct Run {
+    brokers: Arc<Played>,
+    status: RebalanceStatus,
+    approved: bool,
+    generation: i64,
+    scales: bool,
+    limits: Limits,
+}
+
+impl Run {
+    fn of(misplaced: u64) -> Self {
+        let world = World { misplaced, ..World::default() };
+        let status = RebalanceStatus::default();
+        Self {
+            brokers: Arc::new(Played(Mutex::new(world))),
+            status,
+            approved: false,
+            generation: 1,
+            scales: false,
+            limits: Limits::default(),
+        }
+    }
+
+    fn approve(&mut self, approved: bool) {
+        self.approved = approved;
+        self.generation += 1;
+    }
+
+    async fn pass(&mut self, killed: bool) -> Verdict {
+        let situation = Situation {
+            approved: self.approved,
+            phase: self.status.phase.unwrap_or_default(),
+            is_of_this_spec: self.status.observed_generation == Some(self.generation),
+            scales: self.scales,
+            owes_note: self.limits.own && self.status.limit_before.is_none(),
+        };
+        let step = plan::next(&situation);
+        let (status, verdict) =
+            carry_out(&step, self.status.clone(), self.limits, &*self.brokers).await;
+        if !killed {
+            self.status = RebalanceStatus { observed_generation: Some(self.generation), ..status };
+        }
+        verdict
+    }
+
+    fn world(&self) -> World {
+        self.brokers.0.lock().unwrap().clone()
+    }
+
+    fn change(&self, change: impl FnOnce(&mut World)) {
+        change(&mut self.brokers.0.lock().unwrap());
+    }
+}
+
+#[tokio::test]
+async fn moves_nothing_before_approval() {
+    let mut run = Run::of(5);
+    for _ in 0..3 {
+        let verdict = run.pass(false).await;
+        assert_eq!(verdict.reason(), Reason::ProposalReady);
+        assert!(verdict.message().contains("5 partitions would move"), "{verdict:?}");
+    }
+    let proposal = run.status.proposal.clone().unwrap();
+    assert_eq!((proposal.moves, proposal.bytes, proposal.partitions.len()), (5, 5 * 1024, 20));
+    assert_eq!((run.world().misplaced, run.world().moving), (5, 0));
+}
+
+#[tokio::test]
+async fn executes_once_despite_crash_at_any_step() {
+    for killed_at in 0..6 {
+        let mut run = Run::of(5);
+        run.pass(false).await;
+        run.approve(true);
+        let mut passes = 0;
+        while run.status.phase != Some(RebalancePhase::Completed) {
+            run.pass(passes == killed_at).await;
+            passes += 1;
+            assert!(passes < 12, "it never ends");
+        }
+        assert_eq!((run.world().misplaced, run.world().moving), (0, 0), "killed at {killed_at}");
+        // A later imbalance does not restart the rebalance.
+        run.change(|world| world.misplaced = 3);
+        assert!(matches!(run.pass(false).await, Verdict::Ready(Reason::Ready, _)));
+        assert_eq!(run.world().misplaced, 3);
+    }
+}
+
+#[tokio::test]
+async fn reports_progress() {
+    let mut run = Run::of(5);
+    run.approve(true);
+    run.pass(false).await;
+    let verdict = run.pass(false).await;
+    assert_eq!(verdict.reason(), Reason::Rebalancing);
+    let progress = run.status.progress.clone().unwrap();
+    assert_eq!((progress.partitions_left, progress.partitions_moving), (5, 2));
+}
+
+#[tokio::test]
+async fn withdrawn_approval_stops_moves_even_after_crash() {
+    for killed in [false, true] {
+        let mut run = Run::of(5);
+        run.approve(true);
+        run.pass(false).await;
+        run.pass(killed).await;
+        run.approve(false);
+        run.pass(false).await;
+        assert_eq!((run.world().misplaced, run.world().moving, run.world().stops), (5, 0, 1));
+        assert_eq!(run.pass(false).await.reason(), Reason::ProposalReady);
+        assert_eq!(run.status.phase, Some(RebalancePhase::Proposed));
+    }
+}
+
+#[tokio::test]
+async fn missing_response_neither_completes_nor_stops() {
+    let mut run = Run::of(5);
+    run.approve(true);
+    run.pass(false).await;
+    run.change(|world| world.silent = true);
+    for approved in [true, false] {
+        run.approved = approved;
+        assert_eq!(run.pass(false).await.reason(), Reason::SafetyUnknown);
+        assert_eq!(run.status.phase, Some(RebalancePhase::Executing));
+    }
+}
+
+#[tokio::test]
+async fn scaling_takes_priority() {
+    let mut run = Run::of(5);
+    run.scales = true;
+    run.approve(true);
+    assert_eq!(run.pass(false).await.reason(), Reason::ClusterNotReady);
+    assert_eq!(run.world().misplaced, 5);
+}
+
+const OWN: Limits = Limits { bandwidth: Some(50), own: true, first: None };
+
+#[tokio::test]
+async fn applies_and_restores_throttle_despite_crash_at_any_step() {
+    for (before, killed_at) in [None, Some(7)].into_iter().flat_map(|b| (0..7).map(move |k| (b, k)))
+    {
+        let mut run = Run::of(5);
+        run.change(|world| world.limit = before);
+        run.limits = OWN;
+        run.approve(true);
+        let mut passes = 0;
+        while run.status.phase != Some(RebalancePhase::Completed) {
+            run.pass(passes == killed_at).await;
+            passes += 1;
+            assert!(passes < 12, "it never ends");
+        }
+        let what = format!("killed at {killed_at}, {before:?} before");
+        assert_eq!(run.world().seen, BTreeSet::from([Some(50)]), "{what}");
+        assert_eq!(run.world().limit, before, "{what}");
+        assert_eq!(run.status.limit_before, None, "{what}");
+    }
+}
+
+#[tokio::test]
+async fn overlapping_rebalances_restore_original_throttle() {
+    for first_ends_first in [true, false] {
+        let mut first = Run::of(5);
+        first.change(|world| world.limit = Some(7));
+        first.limits = OWN;
+        first.approve(true);
+        first.pass(false).await;
+        first.pass(false).await;
+        let mut second = Run { brokers: Arc::clone(&first.brokers), ..Run::of(0) };
+        let first_noted = first.status.limit_before;
+        second.limits = Limits { bandwidth: Some(60), own: true, first: first_noted };
+        second.approve(true);
+        second.pass(false).await;
+        second.pass(false).await;
+        let mut runs = [first, second];
+        if !first_ends_first {
+            runs.reverse();
+        }
+        for run in &mut runs {
+            run.approve(false);
+            run.pass(false).await;
+        }
+        assert_eq!(runs[0].world().limit, Some(7), "the first ends first: {first_ends_first}");
+    }
+}
+
+#[tokio::test]
+async fn finds_throttle_recorded_by_other_rebalance() {
+    let (api, ctx) = crate::testing::FakeApi::start().await;
+    let put = |name: &str, cluster: &str, status: serde_json::Value| -> Rebalance {
+        let object = serde_json::json!({
+            "apiVersion": "vltava.dev/v1alpha1", "kind": "Rebalance",
+            "metadata": {"name": name, "namespace": "shop", "uid": name},
+            "spec": {"clusterRef": {"name": cluster}}, "status": status});
+        let path = format!("/apis/vltava.dev/v1alpha1/namespaces/shop/rebalances/{name}");
+        api.put(&path, object.clone());
+        serde_json::from_value(object).unwrap()
+    };
+    let own = put("own", "demo", serde_json::json!({"limitBefore": {"bytesPerSecond": 1}}));
+    put("a", "another", serde_json::json!({"limitBefore": {"bytesPerSecond": 2}}));
+    put("b", "demo", serde_json::json!({"phase": "Completed"}));
+    assert_eq!(noted_by_another(&own, &ctx).await.unwrap(), None);
+    put("c", "demo", serde_json::json!({"limitBefore": {"bytesPerSecond": 7}}));
+    let noted = noted_by_another(&own, &ctx).await.unwrap();
+    assert_eq!(noted, Some(LimitBefore { bytes_per_second: Some(7) }));
+}
+
+#[tokio::test]
+async fn stop_restores_throttle_even_after_crash() {
+    for killed in [false, true] {
+        let mut run = Run::of(5);
+        run.change(|world| world.limit = Some(7));
+        run.limits = OWN;
+        run.approve(true);
+        run.pass(false).await;
+        run.pass(killed).await;
+        run.approve(false);
+        run.pass(killed).await;
+        run.pass(false).await;
+        assert_eq!((run.world().limit, run.status.limit_before), (Some(7), None));
+    }
+}
+
+#[tokio::test]
+async fn throttle_can_be_set_and_changed_during_moves() {
+    let mut run = Run::of(5);
+    run.approve(true);
+    run.pass(false).await;
+    run.pass(false).await;
+    assert_eq!(run.world().limit, None);
+    run.limits = OWN;
+    run.pass(false).await;
+    assert_eq!(run.status.limit_before.map(|before| before.bytes_per_second), Some(None));
+    let verdict = run.pass(false).await;
+    assert_eq!(run.world().limit, Some(50));
+    assert!(verdict.message().contains("at most 50 bytes per second"), "{verdict:?}");
+    run.limits.bandwidth = Some(60);
+    run.pass(false).await;
+    assert_eq!(run.world().limit, Some(60));
+}
+
+#[tokio::test]
+async fn the_clusters_limit_is_set_and_stays() {
+    let mut run = Run::of(1);
+    run.limits = Limits { bandwidth: Some(9), own: false, first: None };
+    run.approve(true);
+    for _ in 0..4 {
+        run.pass(false).await;
+    }
+    assert_eq!(run.status.phase, Some(RebalancePhase::Completed));
+    assert_eq!((run.world().limit, run.world().seen), (Some(9), BTreeSet::from([Some(9)])));
+}
+
+#[test]
+fn bandwidth_overrides_cluster_and_invalid_value_is_reported() {
+    let rebalance = |bandwidth: Option<&str>| -> Rebalance {
+        serde_json::from_value(serde_json::json!({
+            "apiVersion": "vltava.dev/v1alpha1", "kind": "Rebalance", "metadata": {"name": "r"},
+            "spec": {"clusterRef": {"name": "demo"}, "bandwidth": bandwidth}}))
+        .unwrap()
+    };
+    let cluster = |bandwidth: &str| -> Cluster {
+        serde_json::from_value(serde_json::json!({
+            "apiVersion": "vltava.dev/v1alpha1", "kind": "Cluster", "metadata": {"name": "demo"},
+            "spec": {"rebalance": {"bandwidth": bandwidth}}}))
+        .unwrap()
+    };
+    let of = |own: Option<&str>, clusters: &str| {
+        let limits = limits(&rebalance(own), Some(&cluster(clusters)));
+        limits
+            .map(|limits| (limits.bandwidth, limits.own))
+            .map_err(|verdict| verdict.message().to_owned())
+    };
+    assert_eq!(of(Some("50Mi"), "10Mi"), Ok((Some(50 << 20), true)));
+    assert_eq!(of(None, "10Mi"), Ok((Some(10 << 20), false)));
+    for (own, clusters) in [(Some("fast"), "10Mi"), (None, "fast")] {
+        let message = of(own, clusters).unwrap_err();
+        assert!(message.contains("is fast: expected bytes per second, such as 50Mi"), "{message}");
+    }
+    assert_eq!(limits(&rebalance(None), None).unwrap().bandwidth, None);
+}
+
+#[test]
+fn completed_rebalance_keeps_listing_blocked_moves() {
+    let full =
+        crate::clients::safety::Obstacle { message: "disk full".to_owned(), ..Default::default() };
+    let moves = MovesAnswer { planned: 0, moving: 0, left: 0, bytes_left: 0, blocked: vec![full] };
+    let (mut status, verdict) = plan::moved(RebalanceStatus::default(), None, Ok(moves));
+    assert!(verdict.message().ends_with("disk full"), "{verdict:?}");
+    let now = k8s_openapi::apimachinery::pkg::apis::meta::v1::Time(Default::default());
+    status.conditions = verdict.conditions(&[], None, now);
+    assert_eq!(plan::rested(status).1, verdict);
+}
+
+#[test]
+fn recognizes_completion_message_persisted_by_earlier_release() {
+    assert_eq!(plan::rested(RebalanceStatus::default()).1.message(), "all moves are made");
+    let persisted = Verdict::ready("all moves are made except blocked ones: disk full");
+    let now = k8s_openapi::apimachinery::pkg::apis::meta::v1::Time(Default::default());
+    let conditions = persisted.conditions(&[], None, now);
+    assert_eq!(plan::rested(RebalanceStatus { conditions, ..Default::default() }).1, persisted);
+}

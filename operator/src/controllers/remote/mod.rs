@@ -1,0 +1,130 @@
+//! `RemoteCluster`: a connection to an external Kafka cluster, or to a Cluster as its tenant.
+//!
+//! Both cases reduce to an address and a Secret ([`Remote`]). For a tenant, the operator acts only
+//! with the credentials of the tenant's User ([`tenant`]), so the brokers enforce the prefix.
+
+mod network_policy;
+mod tenant;
+
+use std::time::Duration;
+
+use crds::cluster::resource::Cluster;
+use crds::user::resource::User;
+use crds::{Reason, RemoteCluster, RemoteClusterStatus};
+use kube::ResourceExt as _;
+
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::finalizer;
+use crate::kubernetes::labels::{Labels, REMOTE_CLUSTER_KEY};
+use crate::reconciler::context::Context;
+use crate::reconciler::remote::{Remote, client_key};
+use crate::reconciler::{Outcome, reconciled};
+
+reconciled!(RemoteCluster, RemoteClusterStatus, remotecluster);
+
+/// Interval for checking a working connection. Changes of the Secret cause no watch event.
+const RESYNC: Duration = Duration::from_secs(30);
+const POLL: Duration = Duration::from_secs(3);
+
+fn labels(name: &str) -> Labels<'_> {
+    Labels { owner_key: REMOTE_CLUSTER_KEY, owner: name, component: "remote-cluster" }
+}
+
+async fn reconcile(
+    object: &RemoteCluster,
+    ctx: &Context,
+) -> Result<Outcome<RemoteClusterStatus>, ApiFailure> {
+    if api::is_deleted(object) {
+        return delete(object, ctx).await;
+    }
+    finalizer::set(&ctx.client, object, object.spec.bootstrap.is_some()).await?;
+    let mut status = object.status.clone().unwrap_or_default();
+    let verdict = match prepare(object, ctx).await? {
+        Ok(remote) => check(object, &remote, &mut status, ctx).await,
+        Err(verdict) => verdict,
+    };
+    let again = if matches!(verdict, Verdict::Ready(..)) { RESYNC } else { POLL };
+    Ok(Outcome::Found { verdict, status, again: Some(again) })
+}
+
+/// Waits for the Users of an external cluster, which can only be revoked through this connection.
+async fn delete(
+    object: &RemoteCluster,
+    ctx: &Context,
+) -> Result<Outcome<RemoteClusterStatus>, ApiFailure> {
+    if let Some(user) = remaining_user(object, ctx).await? {
+        let text = format!("waiting for User {user} to be deleted");
+        let (verdict, status) = (Verdict::working(Reason::Deleting, text), object.status.clone());
+        return Ok(Outcome::Found {
+            verdict,
+            status: status.unwrap_or_default(),
+            again: Some(POLL),
+        });
+    }
+    finalizer::set(&ctx.client, object, false).await?;
+    ctx.kafka.forget(&client_key(object));
+    Ok(Outcome::Gone)
+}
+
+/// Returns the name of a User that has yet to be revoked through `object`.
+async fn remaining_user(
+    object: &RemoteCluster,
+    ctx: &Context,
+) -> Result<Option<String>, ApiFailure> {
+    if !finalizer::has(object) || is_shadowed(object, ctx).await? {
+        return Ok(None);
+    }
+    let (namespace, mut remaining) = (object.namespace().unwrap_or_default(), None);
+    api::each::<User>(&ctx.client, &namespace, |user| {
+        let reference = &user.data["spec"]["clusterRef"];
+        let is_local = reference["namespace"].as_str().is_none_or(|other| other == namespace);
+        if is_local && reference["name"] == object.name_any() && finalizer::has(user) {
+            remaining = Some(user.name_any());
+        }
+    })
+    .await?;
+    Ok(remaining)
+}
+
+/// Returns whether references to `object` resolve to a Cluster of the same name.
+async fn is_shadowed(object: &RemoteCluster, ctx: &Context) -> Result<bool, ApiFailure> {
+    let namespace = object.namespace().unwrap_or_default();
+    Ok(api::metadata::<Cluster>(&ctx.client, &namespace, &object.name_any()).await?.is_some())
+}
+
+async fn prepare(
+    object: &RemoteCluster,
+    ctx: &Context,
+) -> Result<Result<Remote, Verdict>, ApiFailure> {
+    if is_shadowed(object, ctx).await? {
+        let name = object.name_any();
+        let text = format!("Cluster {name} has the same name and takes precedence: rename one");
+        return Ok(Err(Verdict::stalled(Reason::Conflict, text)));
+    }
+    network_policy::apply(object, ctx).await?;
+    tenant::apply_user(object, ctx).await?;
+    Remote::resolve(object, ctx).await
+}
+
+/// Connects to the cluster and records what it finds.
+async fn check(
+    object: &RemoteCluster,
+    remote: &Remote,
+    status: &mut RemoteClusterStatus,
+    ctx: &Context,
+) -> Verdict {
+    let bootstrap = &remote.connection.bootstrap;
+    status.bootstrap = Some(bootstrap.clone());
+    status.prefix = remote.tenant.as_ref().map(|tenant| tenant.prefix.clone());
+    match ctx.kafka.cluster(&client_key(object)).await {
+        Ok(cluster) => {
+            status.cluster_id = Some(cluster.id);
+            Verdict::ready("connected")
+        }
+        Err(failure) => {
+            let text = format!("cannot connect to {bootstrap}: {failure}");
+            Verdict::working(Reason::Unreachable, text)
+        }
+    }
+}

@@ -1,0 +1,42 @@
+//! The User as which a tenant's workers, and the operator on their behalf, authenticate.
+
+use crds::RemoteCluster;
+use crds::user::AclOperation::All;
+use crds::user::AclResourceType::{Group, Topic, TransactionalId};
+use crds::user::AuthenticationType;
+use crds::user::resource::{User, UserSpec};
+use kube::{Resource as _, ResourceExt as _};
+
+use super::labels;
+use crate::controllers::user::Rights;
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::ownership::Owner;
+use crate::reconciler::Reconciled as _;
+use crate::reconciler::context::Context;
+use crate::reconciler::remote::{host, tenant_user_name};
+
+/// Applies the User while the namespace is a tenant, and deletes it otherwise. The User requests
+/// all names, which its controller narrows to the prefix.
+pub(super) async fn apply_user(object: &RemoteCluster, ctx: &Context) -> Result<(), ApiFailure> {
+    let Some(reference) = &object.spec.cluster_ref else { return Ok(()) };
+    let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
+    let metadata =
+        labels(&name).meta(tenant_user_name(&name), &namespace, object.controller_owner_ref(&()));
+    if host(object, ctx).await?.is_none() {
+        // As a guest's User, it would get access to all topics.
+        let (owner, name) = (Owner::of(&metadata), tenant_user_name(&name));
+        return match api::get_owned::<User>(&ctx.client, &owner, &namespace, &name).await? {
+            Some(user) => api::delete(&ctx.client, &user).await,
+            None => Ok(()),
+        };
+    }
+    let mut rights = Rights::default();
+    for resource in [Topic, Group, TransactionalId] {
+        rights.allow(resource, "*", &[All]);
+    }
+    let mut spec = UserSpec::new(&reference.name, AuthenticationType::Tls);
+    spec.cluster_ref.namespace = Some(reference.namespace.clone());
+    spec.acls = rights.entries();
+    let user = User { metadata, spec, status: None };
+    api::apply(&ctx.client, RemoteCluster::MANAGER, &user).await.map(drop)
+}

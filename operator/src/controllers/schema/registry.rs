@@ -1,0 +1,151 @@
+//! A client of the registry's REST API, for the subject of one Schema.
+
+use crds::{Reason, Schema, SchemaRegistry};
+use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt as _;
+use reqwest::{Method, StatusCode, Url};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::clients::HTTP_TIMEOUT;
+use crate::clients::kafka::KafkaClients;
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::conditions::Verdict;
+use crate::names::schema_registry as names;
+use crate::reconciler::references::awaited;
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum RegistryFailure {
+    #[error("spec.schema: {0}")]
+    Incompatible(String),
+    #[error("spec.schema: {0}")]
+    Invalid(String),
+    #[error("the registry is unavailable: {0}")]
+    Unavailable(String),
+}
+
+impl RegistryFailure {
+    pub(super) fn verdict(self) -> Verdict {
+        match self {
+            Self::Unavailable(_) => Verdict::working(Reason::Unreachable, self.to_string()),
+            _ => Verdict::stalled(Reason::InvalidSpec, self.to_string()),
+        }
+    }
+}
+
+#[derive(Debug, Deserialize)]
+pub(super) struct Registered {
+    pub(super) id: i32,
+    pub(super) version: i32,
+}
+
+pub(super) struct Registry<'a> {
+    http: reqwest::Client,
+    url: Url,
+    object: &'a Schema,
+}
+
+impl<'a> Registry<'a> {
+    /// Finds the registry that the Schema references. The inner error is the reason to wait.
+    pub(super) async fn of(
+        object: &'a Schema,
+        (client, http, kafka): (&kube::Client, &reqwest::Client, &KafkaClients),
+    ) -> Result<Result<Self, Verdict>, ApiFailure> {
+        let (namespace, name) =
+            (object.namespace().unwrap_or_default(), &object.spec.registry_ref.name);
+        let Some(registry) = api::get::<SchemaRegistry>(client, &namespace, name).await? else {
+            let text = format!(
+                "there is no SchemaRegistry {name} in namespace {namespace}: create it or correct \
+                 spec.registryRef.name"
+            );
+            return Ok(Err(awaited(object, Reason::InvalidSpec, text, Timestamp::now())));
+        };
+        let status = registry.status.unwrap_or_default();
+        let (mut url, mut http) = (names::url(name, &namespace), Some(http.clone()));
+        if status.url.is_some_and(|url| url.starts_with("https:")) {
+            let address =
+                kafka.prepare(client, &namespace, &registry.spec.cluster_ref.name).await?;
+            (url, http) = (url.replacen("http:", "https:", 1), kafka.https(&address));
+        }
+        Ok(match (http, url.parse()) {
+            (Some(http), Ok(url)) if status.ready_replicas > 0 => Ok(Self { http, url, object }),
+            _ => {
+                let text = format!("waiting for SchemaRegistry {name}");
+                Err(Verdict::working(Reason::Unreachable, text))
+            }
+        })
+    }
+
+    /// Returns the subject's own compatibility level.
+    pub(super) async fn level(&self) -> Result<Option<String>, RegistryFailure> {
+        let found = self.send(Method::GET, &["config", self.object.subject()], None).await?;
+        Ok(found.and_then(|config| Some(config["compatibilityLevel"].as_str()?.to_owned())))
+    }
+
+    pub(super) async fn set_level(&self, level: Option<&str>) -> Result<(), RegistryFailure> {
+        let method = if level.is_some() { Method::PUT } else { Method::DELETE };
+        let body = level.map(|level| json!({"compatibility": level}));
+        self.send(method, &["config", self.object.subject()], body).await.map(drop)
+    }
+
+    /// Registers the schema. Returns its existing version if it is already registered.
+    pub(super) async fn register(&self) -> Result<Registered, RegistryFailure> {
+        let path = ["subjects", self.object.subject(), "versions"];
+        let response = self.send(Method::POST, &path, Some(self.schema())).await?;
+        Registered::deserialize(response.unwrap_or_default())
+            .map_err(|error| RegistryFailure::Unavailable(error.to_string()))
+    }
+
+    /// Fails as [`Self::register`] would, without changing anything.
+    pub(super) async fn check(&self) -> Result<(), RegistryFailure> {
+        let subject = self.object.subject();
+        let known = self.send(Method::POST, &["subjects", subject], Some(self.schema())).await?;
+        if known.is_some() {
+            return Ok(());
+        }
+        let path = ["compatibility", "subjects", subject, "versions"];
+        let result = self.send(Method::POST, &path, Some(self.schema())).await?.unwrap_or_default();
+        if result["is_compatible"] != false {
+            return Ok(());
+        }
+        let messages = result["messages"].as_array().into_iter().flatten();
+        let first = messages.filter_map(Value::as_str).next().unwrap_or_default();
+        Err(RegistryFailure::Incompatible(format!("incompatible with subject {subject}: {first}")))
+    }
+
+    fn schema(&self) -> Value {
+        let spec = &self.object.spec;
+        json!({"schema": spec.schema, "schemaType": spec.type_.as_str(), "references": spec.references})
+    }
+
+    /// Returns `None` for a subject, schema or setting that does not exist.
+    async fn send(
+        &self,
+        method: Method,
+        path: &[&str],
+        body: Option<Value>,
+    ) -> Result<Option<Value>, RegistryFailure> {
+        let unavailable =
+            |error: reqwest::Error| RegistryFailure::Unavailable(error.without_url().to_string());
+        let mut url = self.url.clone();
+        if let Ok(mut segments) = url.path_segments_mut() {
+            segments.clear().extend(path);
+        }
+        url.set_query(Some("verbose=true"));
+        let mut request = self.http.request(method, url).timeout(HTTP_TIMEOUT);
+        if let Some(body) = body {
+            request = request.json(&body);
+        }
+        let response = request.send().await.map_err(unavailable)?;
+        let status = response.status();
+        let body: Value = response.json().await.map_err(unavailable)?;
+        let message = body["message"].as_str().unwrap_or_default().to_owned();
+        match status {
+            _ if status.is_success() => Ok(Some(body)),
+            StatusCode::NOT_FOUND => Ok(None),
+            StatusCode::CONFLICT => Err(RegistryFailure::Incompatible(message)),
+            StatusCode::UNPROCESSABLE_ENTITY => Err(RegistryFailure::Invalid(message)),
+            _ => Err(RegistryFailure::Unavailable(format!("{status}: {message}"))),
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! Step three: builds all child objects, without I/O.
+
+use std::collections::BTreeMap;
+
+use crds::schema_registry::PORT;
+use k8s_openapi::api::core::v1::PodTemplateSpec;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+
+use super::validate::Wanted;
+use crate::names::schema_registry as names;
+use crate::reconciler::children::{Children, Shared};
+use crate::workload::{
+    PodPlan, Probes, StatefulSetPlan, hash, {self},
+};
+
+/// Grace period for finishing requests and leaving the group.
+const GRACE_S: i64 = 30;
+const PORTS: [(&str, i32); 1] = [("rest", PORT as i32)];
+
+pub(super) fn build(wanted: &Wanted) -> Children {
+    let Wanted { name, namespace, owner, .. } = wanted;
+    let labels = names::labels(name);
+    let meta = |name| labels.meta(name, namespace, owner.clone());
+    let set = StatefulSetPlan {
+        meta: ObjectMeta {
+            annotations: Some(wanted.image.annotation()),
+            ..meta(names::common(name))
+        },
+        selector: labels.selector(),
+        replicas: wanted.replicas,
+        service: names::headless(name),
+        template: template(wanted),
+        claims: Vec::new(),
+        delete_claims: false,
+    };
+    Children {
+        shared: Shared {
+            account: wanted.pod.service_account(meta(names::common(name))),
+            config: None,
+            services: vec![
+                workload::headless(meta(names::headless(name)), labels.selector(), &PORTS),
+                workload::service(meta(names::common(name)), labels.selector(), &PORTS),
+            ],
+            budget: workload::budget(labels, names::common(name), namespace, owner.clone()),
+        },
+        claims: Vec::new(),
+        set: set.object(),
+    }
+}
+
+fn template(wanted: &Wanted) -> PodTemplateSpec {
+    let args = args(wanted);
+    let mut pod = PodPlan {
+        labels: names::labels(&wanted.name),
+        extra_labels: BTreeMap::new(),
+        annotations: BTreeMap::new(),
+        config_hash: hash::of(args.iter().map(String::as_str)),
+        service_account: names::common(&wanted.name),
+        container: "registry",
+        image: wanted.image.name.clone(),
+        args,
+        env: Vec::new(),
+        ports: PORTS.into(),
+        probes: Probes { port: PORT.into(), live: "/livez", ready: "/readyz" },
+        resources: workload::resources(wanted.resources.as_ref(), ["50m", "64Mi"], "512Mi"),
+        volumes: Vec::new(),
+        mounts: Vec::new(),
+        grace_s: GRACE_S,
+        apart: true,
+        last_words: true,
+    };
+    if let Some(login) = &wanted.login {
+        login.add_to(&mut pod);
+    }
+    if let Some(remote) = &wanted.remote {
+        remote.add_to(&mut pod);
+    }
+    wanted.pod.added_to(pod.template())
+}
+
+/// `$(POD_NAME)` is filled in by the kubelet.
+fn args(wanted: &Wanted) -> Vec<String> {
+    let url = names::instance_url(&wanted.name, &wanted.namespace, "$(POD_NAME)");
+    let config = &wanted.config;
+    let mut args = vec![
+        "registry".to_owned(),
+        format!("--bootstrap={}", wanted.bootstrap),
+        format!("--listen=0.0.0.0:{PORT}"),
+        format!("--advertise-url={url}"),
+        format!("--topic={}", config.topic),
+        format!("--group-id={}", config.group_id),
+        format!("--compatibility={}", config.compatibility),
+    ];
+    args.extend(config.replication_factor.map(|factor| format!("--replication-factor={factor}")));
+    args
+}

@@ -1,0 +1,57 @@
+//! Step three: builds all child objects, without I/O.
+
+mod set;
+
+use std::collections::BTreeMap;
+
+use k8s_openapi::api::core::v1::ConfigMap;
+
+use super::validate::Wanted;
+use crate::names::streams_app as names;
+use crate::reconciler::children::{Children, Shared};
+use crate::workload::{self, ADMIN_PORT};
+
+/// Name of the volume and of its template.
+const VOLUME: &str = "state";
+
+/// Volume of one worker, by its pod.
+pub(super) fn volume(pod: &str) -> String {
+    format!("{VOLUME}-{pod}")
+}
+
+pub(crate) fn build(wanted: &Wanted) -> Children {
+    let labels = names::labels(&wanted.name);
+    let common = names::common(&wanted.name);
+    let meta = || labels.meta(common.clone(), &wanted.namespace, wanted.owner.clone());
+    let claim = |ordinal| {
+        workload::claim_of(labels, VOLUME, &common, ordinal, &wanted.namespace, &wanted.storage)
+    };
+    let mut services =
+        vec![workload::headless(meta(), labels.selector(), &[("admin", ADMIN_PORT)])];
+    if wanted.is_queryable {
+        let meta = labels.meta(names::query(&wanted.name), &wanted.namespace, wanted.owner.clone());
+        services.push(workload::service(meta, labels.selector(), &[("query", names::QUERY_PORT)]));
+    }
+    Children {
+        claims: (0..wanted.replicas).map(claim).collect(),
+        shared: Shared {
+            account: wanted.pod.service_account(meta()),
+            config: Some(ConfigMap {
+                metadata: meta(),
+                data: Some(BTreeMap::from([(names::APP_FILE.to_owned(), wanted.app.clone())])),
+                ..Default::default()
+            }),
+            services,
+            budget: workload::budget(
+                labels,
+                common.clone(),
+                &wanted.namespace,
+                wanted.owner.clone(),
+            ),
+        },
+        set: set::stateful_set(wanted),
+    }
+}
+
+#[cfg(test)]
+mod tests;

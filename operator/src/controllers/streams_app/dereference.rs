@@ -1,0 +1,87 @@
+//! Step one: reads the cluster, the topics, the workers and their pods.
+
+use crds::streams_app::resource::StreamsApp;
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod};
+use kube::{Resource as _, ResourceExt as _};
+
+use crate::clients::kafka::KafkaFailure;
+use crate::controllers::user::worker::{Found, Kind};
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::names::streams_app as names;
+use crate::reconciler::context::Context;
+use crate::reconciler::references::ClusterFound;
+
+#[derive(Debug, Default)]
+pub(crate) struct Live {
+    pub(crate) cluster: Option<ClusterFound>,
+    pub(crate) set: Option<StatefulSet>,
+    /// Holds the last applied version of the application.
+    pub(crate) config: Option<ConfigMap>,
+    pub(crate) pods: Vec<Pod>,
+    /// Claims of current and former workers.
+    pub(crate) claims: Vec<PersistentVolumeClaim>,
+    pub(crate) topics: Topics,
+    pub(crate) login: Found,
+    /// Whether workers of different images must not run together.
+    pub(crate) needs_one_image: bool,
+}
+
+/// The availability of the application's topics.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) enum Topics {
+    /// All exist, or no check is needed.
+    #[default]
+    There,
+    /// Missing topics, with and without a Topic object.
+    Missing { promised: Vec<String>, unknown: Vec<String> },
+    /// The broker request failed.
+    Unasked(String),
+}
+
+pub(crate) async fn dereference(object: &StreamsApp, ctx: &Context) -> Result<Live, ApiFailure> {
+    let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
+    let (common, labels) = (names::common(&name), names::labels(&name).query());
+    let owner = names::labels(&name).owned_by(object.controller_owner_ref(&()));
+    let (cluster, set, config, pods, claims, login) = tokio::try_join!(
+        ClusterFound::get(ctx, &namespace, &object.spec.cluster_ref.name),
+        api::get_owned(&ctx.client, &owner, &namespace, &common),
+        api::get_owned(&ctx.client, &owner, &namespace, &common),
+        api::list(&ctx.client, &namespace, &labels),
+        api::list(&ctx.client, &namespace, &labels),
+        Found::read(ctx, Kind::StreamsApp, &namespace, &name, &object.spec.cluster_ref.name),
+    )?;
+    let topics = match &cluster {
+        Some(cluster) if cluster.serves => topics(object, ctx, &cluster.address).await,
+        _ => Topics::There,
+    };
+    let needs_one_image = ctx.apps.is_some_and(|library| {
+        serde_json::to_value(&object.spec)
+            .is_ok_and(|spec| !library.supports_rolling_upgrade(&spec))
+    });
+    Ok(Live { cluster, set, config, pods, claims, topics, login, needs_one_image })
+}
+
+async fn topics(object: &StreamsApp, ctx: &Context, address: &str) -> Topics {
+    let mut names: Vec<String> = object.spec.topics().map(str::to_owned).collect();
+    if names.is_empty() {
+        return Topics::There;
+    }
+    names.sort();
+    names.dedup();
+    match ctx.kafka.missing(address, &names).await {
+        Ok(missing) if missing.is_empty() => Topics::There,
+        Ok(missing) => {
+            let (promised, unknown) =
+                missing.into_iter().partition(|topic| is_promised(object, ctx, topic));
+            Topics::Missing { promised, unknown }
+        }
+        Err(KafkaFailure::Refused(text) | KafkaFailure::Later(text)) => Topics::Unasked(text),
+    }
+}
+
+/// Returns whether a Topic object declares this topic in the application's cluster.
+fn is_promised(object: &StreamsApp, ctx: &Context, topic: &str) -> bool {
+    let namespace = object.namespace().unwrap_or_default();
+    !ctx.topics.standing_for(&namespace, &object.spec.cluster_ref.name, topic).is_empty()
+}

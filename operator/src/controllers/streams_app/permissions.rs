@@ -1,0 +1,53 @@
+//! The ACLs that an application's workers need on a secured cluster. No I/O.
+
+use crds::Reason;
+use crds::streams_app::resource::StreamsApp;
+use crds::user::AclOperation::{
+    AlterConfigs, Create, Delete, Describe, DescribeConfigs, Read, Write,
+};
+use crds::user::AclResourceType::{Group, Topic, TransactionalId};
+
+use super::dereference::Live;
+use crate::controllers::user::Rights;
+use crate::controllers::user::worker::Login;
+use crate::kubernetes::conditions::Verdict;
+
+/// Workers look up this topic to detect transaction support.
+const TRANSACTIONS_TOPIC: &str = "__transaction_state";
+
+/// Blocks the switch to authentication if the workers would lose access to their topics.
+pub(super) fn refusal(object: &StreamsApp, live: &Live) -> Option<Verdict> {
+    let set = live.set.as_ref();
+    let begins = live.login.login(set).is_some() && set.and_then(Login::of).is_none();
+    let text = "the topology is in the image, and the cluster allows only topics that are named: list them in spec.access";
+    (begins && object.spec.has_own_topology() && object.spec.access.is_none())
+        .then(|| Verdict::stalled(Reason::InvalidSpec, text))
+}
+
+pub(super) fn of(object: &StreamsApp) -> Rights {
+    let (spec, id, mut rights) = (&object.spec, object.application_id(), Rights::of_workers());
+    let tables = spec.tables.iter().map(|table| &*table.topic);
+    for topic in spec.sources.iter().map(|source| &*source.topic).chain(tables) {
+        rights.allow(Topic, topic, &[Read, DescribeConfigs]);
+    }
+    for (_, topic) in spec.pipelines.iter().flat_map(|p| &p.to).flat_map(|to| to.topics()) {
+        rights.allow(Topic, topic, &[Write, DescribeConfigs]);
+    }
+    for topic in spec.processing.iter().flat_map(|p| p.side_topics()) {
+        rights.allow(Topic, topic, &[Write, Create, DescribeConfigs]);
+    }
+    // Workers raise the limits of internal topics, and delete records of repartition topics that
+    // they have read.
+    let own = format!("{id}-*");
+    rights.allow(Topic, &own, &[Read, Write, Create, Delete, DescribeConfigs, AlterConfigs]);
+    rights.allow(TransactionalId, &own, &[Write]);
+    rights.allow(Topic, TRANSACTIONS_TOPIC, &[Describe]);
+    // They set the group's number of standby replicas.
+    rights.allow(Group, id, &[Read, AlterConfigs]);
+    if spec.has_own_topology() {
+        // For the image's command `reset`.
+        rights.allow(Group, id, &[Delete]);
+    }
+    rights.add_access(spec.access.as_ref());
+    rights
+}

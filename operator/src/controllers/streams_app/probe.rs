@@ -1,0 +1,88 @@
+//! Asks each worker for its status.
+
+use futures_util::{StreamExt as _, stream};
+use k8s_openapi::api::core::v1::Pod;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+use super::validate::Wanted;
+use crate::names::streams_app as names;
+use crate::reconciler::context::Context;
+use crate::workload::running_since;
+
+const CONCURRENCY: usize = 16;
+
+/// The relevant fields of a worker's `GET /status`.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct WorkerReport {
+    /// Kafka Streams' state: `CREATED`, `REBALANCING`, `RUNNING`, `PENDING_ERROR`, `ERROR`, …
+    pub(crate) state: String,
+    /// The wait reason or last error.
+    #[serde(default)]
+    pub(crate) message: Option<String>,
+    /// Set while the worker waits for its schema registry.
+    #[serde(default)]
+    pub(crate) schema_registry_wait: Option<String>,
+    #[serde(default)]
+    pub(crate) tasks: Vec<IgnoredAny>,
+    /// Total lag of the worker's tasks.
+    #[serde(default)]
+    pub(crate) lag: i64,
+}
+
+/// Returns each worker's report or error, by ordinal. Skips pods that are not running, whose names
+/// may not resolve.
+pub(crate) async fn probe(
+    ctx: &Context,
+    wanted: &Wanted,
+    pods: &[Pod],
+) -> Vec<Result<WorkerReport, String>> {
+    let asks = (0..wanted.replicas).map(|ordinal| async move {
+        if !runs(pods, &names::pod(&wanted.name, ordinal)) {
+            return Err("its pod does not run".to_owned());
+        }
+        ask(ctx, names::status_url(&wanted.name, ordinal, &wanted.namespace)).await
+    });
+    stream::iter(asks).buffered(CONCURRENCY).collect().await
+}
+
+/// Returns whether unready pods may be stuck. They are not during a rebalance or restoration, or if
+/// all workers run, since readiness lags by a few seconds.
+pub(crate) fn may_be_stuck(reports: &[Result<WorkerReport, String>]) -> bool {
+    let count = |state: &str| reports.iter().flatten().filter(|r| r.state == state).count();
+    count("REBALANCING") == 0 && count("RUNNING") < reports.len()
+}
+
+fn runs(pods: &[Pod], name: &str) -> bool {
+    let pod = pods.iter().find(|p| p.metadata.name.as_deref() == Some(name));
+    pod.and_then(running_since).is_some()
+}
+
+async fn ask(ctx: &Context, url: String) -> Result<WorkerReport, String> {
+    let answer = ctx.http.get(url).send().await.map_err(|e| e.to_string())?;
+    let answer = answer.error_for_status().map_err(|e| e.to_string())?;
+    answer.json().await.map_err(|e| e.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn restoring_worker_is_not_stuck() {
+        let report = |state: &str| Ok(WorkerReport { state: state.into(), ..Default::default() });
+        assert!(!may_be_stuck(&[report("RUNNING"), report("REBALANCING")]));
+        assert!(!may_be_stuck(&[report("RUNNING"), report("RUNNING")]));
+        assert!(may_be_stuck(&[report("RUNNING"), report("ERROR"), Err("crashed".into())]));
+    }
+
+    #[test]
+    fn report_ignores_unknown_fields() {
+        let report: WorkerReport = serde_json::from_value(serde_json::json!({
+            "state": "RUNNING", "message": null, "lag": 7, "restored": 3,
+            "tasks": [{"id": "0_0", "restoring": false}, {"id": "0_1", "restoring": false}]}))
+        .unwrap();
+        assert_eq!((report.state.as_str(), report.tasks.len(), report.lag), ("RUNNING", 2, 7));
+    }
+}

@@ -1,0 +1,96 @@
+//! Connectors with dedicated workers.
+
+use crds::connector::resource::Connector;
+
+use super::connectors::{api_with_worker, start_worker};
+use super::*;
+use crate::reconciler::context::Context;
+use crate::testing::FakeWorker;
+
+const OWN: &str = "out-workers";
+
+fn put(api: &FakeApi) {
+    let workers = json!({"clusterRef": {"name": "demo"}, "resources": {"limits": {"cpu": 1}}});
+    let spec = json!({"workers": workers, "class": "FileStreamSink", "config": {"file": "a"}});
+    api.put(&path::<Connector>("out"), object("Connector", "out", spec));
+}
+
+fn edit<K: Resource<DynamicType = ()>>(api: &FakeApi, name: &str, edit: impl FnOnce(&mut Value)) {
+    let mut object = api.get(&path::<K>(name)).unwrap();
+    edit(&mut object);
+    api.put(&path::<K>(name), object);
+}
+
+/// Reconciles the Connector and returns its `Ready` reason.
+async fn pass(api: &FakeApi, ctx: &Context) -> String {
+    one::<Connector>(&guard(api, "out"), ctx).await.unwrap();
+    condition(&api.get(&path::<Connector>("out")).unwrap(), "Ready").1
+}
+
+async fn running() -> (FakeApi, FakeWorker, Context) {
+    let (api, worker, ctx) = api_with_worker().await;
+    put(&api);
+    assert_eq!(pass(&api, &ctx).await, "ConnectNotReady");
+    edit::<Connect>(&api, OWN, |connect| connect["metadata"]["generation"] = json!(1));
+    start_worker(&api, &ctx, OWN).await;
+    assert_eq!(pass(&api, &ctx).await, "Applying");
+    assert_eq!(pass(&api, &ctx).await, "Ready");
+    (api, worker, ctx)
+}
+
+#[tokio::test]
+async fn a_connector_runs_on_a_connect_that_it_owns_and_then_nothing_is_written() {
+    let (api, worker, ctx) = running().await;
+    let owner = &api.get(&path::<Connect>(OWN)).unwrap()["metadata"]["ownerReferences"][0];
+    assert_eq!((&owner["uid"], &owner["controller"]), (&json!("u-out"), &json!(true)));
+    one::<Connect>(&guard(&api, OWN), &ctx).await.unwrap();
+    assert_eq!(worker.names(), ["out"], "its Connect knows that it has an object");
+    api.writes();
+    assert_eq!(pass(&api, &ctx).await, "Ready");
+    assert_eq!(api.writes(), [""; 0]);
+}
+
+#[tokio::test]
+async fn an_edit_reaches_the_connect_and_is_waited_for() {
+    let (api, _worker, ctx) = running().await;
+    edit::<Connector>(&api, "out", |connector| {
+        connector["spec"]["workers"] = json!({"clusterRef": {"name": "demo"}, "replicas": 2});
+    });
+    // Bump the generation, as the API server would.
+    edit::<Connect>(&api, OWN, |connect| connect["metadata"]["generation"] = json!(2));
+    assert_eq!(pass(&api, &ctx).await, "ConnectNotReady");
+    let spec = &api.get(&path::<Connect>(OWN)).unwrap()["spec"];
+    assert_eq!((&spec["replicas"], spec.get("resources")), (&json!(2), None));
+}
+
+#[tokio::test]
+async fn foreign_connect_is_neither_changed_nor_used() {
+    let (api, worker, ctx) = api_with_worker().await;
+    let mut theirs = object("Connect", OWN, json!({"clusterRef": {"name": "demo"}}));
+    theirs["status"] = json!({"readyReplicas": 1});
+    api.put(&path::<Connect>(OWN), theirs.clone());
+    put(&api);
+    assert_eq!(pass(&api, &ctx).await, "Conflict");
+    assert_eq!(api.get(&path::<Connect>(OWN)), Some(theirs));
+    assert_eq!(worker.names(), [""; 0]);
+}
+
+#[tokio::test]
+async fn a_deletion_waits_for_no_worker_and_brings_no_connect_back() {
+    let (api, worker, ctx) = running().await;
+    // On a shared Connect, a connector without the mark gives its object a finalizer.
+    let mut unmarked = worker.get("out").unwrap();
+    unmarked.as_object_mut().unwrap().remove("vltava.dev/object").unwrap();
+    worker.put("out", unmarked);
+    assert_eq!(pass(&api, &ctx).await, "Ready");
+    assert!(api.get(&path::<Connector>("out")).unwrap()["metadata"]["finalizers"].is_null());
+    // Foreground deletion removes the Connect first.
+    edit::<Connector>(&api, "out", |connector| {
+        connector["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
+        connector["metadata"]["finalizers"] = json!(["foregroundDeletion"]);
+    });
+    api.remove(&path::<Connect>(OWN));
+    api.writes();
+    pass(&api, &ctx).await;
+    assert_eq!(api.writes(), [""; 0]);
+}

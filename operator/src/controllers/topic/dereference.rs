@@ -1,0 +1,60 @@
+//! Step 1: fetches the cluster and other objects for the same topic.
+
+use crds::Topic;
+use kube::ResourceExt as _;
+
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::reconciler::context::Context;
+use crate::reconciler::references::ClusterFound;
+
+#[derive(Debug)]
+pub(crate) struct Found {
+    pub(crate) cluster: Option<ClusterFound>,
+    /// An older object for the same topic of the same cluster.
+    pub(crate) older: Option<String>,
+}
+
+pub(crate) async fn dereference(object: &Topic, ctx: &Context) -> Result<Found, ApiFailure> {
+    let namespace = object.namespace().unwrap_or_default();
+    let name = &object.spec.cluster_ref.name;
+    let read = ClusterFound::get(ctx, &namespace, name);
+    let cluster = ctx.recent_clusters.get(ctx, &namespace, name, read).await?;
+    let all =
+        ctx.topics.standing_for(&namespace, &object.spec.cluster_ref.name, object.kafka_name());
+    let older = all.iter().find(|other| other.0.as_ref().is_ok_and(|other| yields(object, other)));
+    Ok(Found { cluster, older: older.map(|older| older.name_any()) })
+}
+
+/// The older object owns the topic. Otherwise the two would overwrite each other indefinitely.
+fn yields(object: &Topic, other: &Topic) -> bool {
+    let created = |topic: &Topic| topic.metadata.creation_timestamp.as_ref().map(|time| time.0);
+    other.metadata.uid != object.metadata.uid
+        && !api::is_deleted(other)
+        && (created(other), &other.metadata.uid) < (created(object), &object.metadata.uid)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn topic(name: &str, uid: &str, second: i64) -> Topic {
+        serde_json::from_value(serde_json::json!({
+            "apiVersion": crds::API_VERSION, "kind": "Topic",
+            "metadata": {"name": name, "namespace": "n", "uid": uid, "creationTimestamp": format!("2026-01-01T00:00:{second:02}Z")},
+            "spec": {"clusterRef": {"name": "demo"}, "topicName": "lines"}}))
+        .unwrap()
+    }
+
+    #[test]
+    fn oldest_object_owns_the_topic() {
+        let (first, second) = (topic("a", "1", 1), topic("b", "2", 2));
+        assert!(yields(&second, &first));
+        assert!(!yields(&first, &second) && !yields(&first, &first));
+    }
+
+    #[test]
+    fn creation_time_tie_has_one_owner() {
+        let (first, second) = (topic("a", "1", 1), topic("b", "2", 1));
+        assert_ne!(yields(&first, &second), yields(&second, &first));
+    }
+}

@@ -1,0 +1,165 @@
+//! Step 2 (pure): validates the Topic.
+
+use crds::topic::cluster_topic_config;
+use crds::{DeletionPolicy, Reason, Topic};
+
+use super::dereference::Found;
+use crate::kubernetes::conditions::{self, Verdict};
+use crate::reconciler::references::{ClusterFound, cluster_ready, cluster_there};
+
+/// Returns whether deleting the object requires cleanup in Kafka.
+pub(crate) fn needs_finalizer(object: &Topic) -> bool {
+    object.spec.deletion_policy == DeletionPolicy::Delete
+        && cluster_topic_config(object.kafka_name()).is_none()
+}
+
+pub(crate) fn validate<'a>(object: &Topic, found: &'a Found) -> Result<&'a ClusterFound, Verdict> {
+    let spec = &object.spec;
+    if let Some(older) = &found.older {
+        let text = format!(
+            "Topic {older} is older and manages the same topic {}; delete one of the two",
+            object.kafka_name()
+        );
+        return Err(Verdict::stalled(Reason::Conflict, text));
+    }
+    if !is_topic_name(object.kafka_name()) {
+        let text = format!(
+            "{:?} is not a valid Kafka topic name: use 1 to 249 letters, digits, '.', '_' and '-'",
+            object.kafka_name()
+        );
+        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+    }
+    if let Some(config) = cluster_topic_config(object.kafka_name()) {
+        let text = format!(
+            "Cluster {} itself manages topic {}: delete this Topic, and write {config} into the \
+             Cluster's spec.config",
+            spec.cluster_ref.name,
+            object.kafka_name()
+        );
+        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+    }
+    if !(1..=crds::topic::MAX_PARTITIONS).contains(&spec.partitions) {
+        let text = format!(
+            "spec.partitions is {}: write 1 to {}",
+            spec.partitions,
+            crds::topic::MAX_PARTITIONS
+        );
+        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+    }
+    let name = &spec.cluster_ref.name;
+    let cluster = cluster_there(object, found.cluster.as_ref(), name)?;
+    let field = if spec.topic_name.is_some() { "spec.topicName" } else { "metadata.name" };
+    cluster.check_prefix(field, object.kafka_name())?;
+    if continues(object, cluster) {
+        Ok(cluster)
+    } else {
+        cluster_ready(object, Some(cluster), name)
+    }
+}
+
+/// Returns whether to create or alter a topic before its cluster is ready. One serving broker
+/// suffices, and the cluster may depend on the change: a topic's replicas can block a broker's
+/// removal, and `min.insync.replicas` its restart. Up-to-date topics wait, to avoid loading
+/// restarting brokers.
+fn continues(object: &Topic, cluster: &ClusterFound) -> bool {
+    let status = object.status.as_ref();
+    let conditions = status.map(|status| status.conditions.as_slice()).unwrap_or_default();
+    let is_known = status.is_some_and(|status| status.topic_id.is_some());
+    (is_known || cluster.stalled || cluster.serves)
+        && !conditions::is_ready(conditions, object.metadata.generation)
+}
+
+/// Kafka's rule, `Topic.validate`.
+fn is_topic_name(name: &str) -> bool {
+    let allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
+    (1..=249).contains(&name.len()) && name != "." && name != ".." && name.chars().all(allowed)
+}
+
+#[cfg(test)]
+mod tests {
+    use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+    use k8s_openapi::jiff::Timestamp;
+
+    use super::*;
+
+    fn topic(spec: serde_json::Value) -> Topic {
+        serde_json::from_value(serde_json::json!({
+            "apiVersion": crds::API_VERSION, "kind": "Topic",
+            "metadata": {"name": "lines", "namespace": "n"}, "spec": spec}))
+        .unwrap()
+    }
+
+    fn found(ready: bool) -> Found {
+        let cluster = ClusterFound {
+            remote: None,
+            address: "a:1".into(),
+            ready,
+            serves: ready,
+            deleting: false,
+            reason: "PodsNotReady".into(),
+            stalled: false,
+            copies: 1,
+        };
+        Found { cluster: Some(cluster), older: None }
+    }
+
+    fn reason(topic: &Topic, found: &Found) -> Option<Reason> {
+        validate(topic, found).err().map(|v| v.reason())
+    }
+
+    #[test]
+    fn accepts_valid_topic_of_ready_cluster() {
+        assert_eq!(
+            reason(&topic(serde_json::json!({"clusterRef": {"name": "demo"}})), &found(true)),
+            None
+        );
+    }
+
+    #[test]
+    fn reports_a_reason_for_each_blocker() {
+        let good = topic(serde_json::json!({"clusterRef": {"name": "demo"}}));
+        assert_eq!(reason(&good, &found(false)), Some(Reason::ClusterNotReady));
+        assert_eq!(
+            reason(&good, &Found { cluster: None, older: None }),
+            Some(Reason::ClusterNotFound)
+        );
+        assert_eq!(
+            reason(&good, &Found { older: Some("x".into()), ..found(true) }),
+            Some(Reason::Conflict)
+        );
+        let bad = topic(serde_json::json!({"clusterRef": {"name": "demo"}, "topicName": "a b"}));
+        assert_eq!(reason(&bad, &found(true)), Some(Reason::InvalidSpec));
+        let none = topic(serde_json::json!({"clusterRef": {"name": "demo"}, "partitions": 0}));
+        assert_eq!(reason(&none, &found(true)), Some(Reason::InvalidSpec));
+    }
+
+    #[test]
+    fn alters_existing_topic_before_cluster_is_ready() {
+        let mut lines = topic(serde_json::json!({"clusterRef": {"name": "demo"}, "replicas": 2}));
+        assert_eq!(reason(&lines, &found(false)), Some(Reason::ClusterNotReady));
+        let mut serves = found(false);
+        serves.cluster.as_mut().unwrap().serves = true;
+        assert_eq!(reason(&lines, &serves), None, "one of its brokers is offline");
+        // The topic may exist without having been observed yet.
+        let mut stalled = found(false);
+        stalled.cluster.as_mut().unwrap().stalled = true;
+        assert_eq!(reason(&lines, &stalled), None);
+        lines.status = Some(crds::TopicStatus { topic_id: Some("a".into()), ..Default::default() });
+        assert_eq!(reason(&lines, &found(false)), None);
+        let conditions = Verdict::ready("").conditions(&[], None, Time(Timestamp::UNIX_EPOCH));
+        lines.status.as_mut().unwrap().conditions = conditions;
+        assert_eq!(reason(&lines, &found(false)), Some(Reason::ClusterNotReady));
+    }
+
+    #[test]
+    fn internal_topics_are_rejected_and_never_deleted() {
+        for (name, config) in crds::topic::CLUSTER_TOPICS {
+            let own = topic(serde_json::json!({
+                "clusterRef": {"name": "demo"}, "topicName": name, "deletionPolicy": "delete"}));
+            let verdict = validate(&own, &found(true)).unwrap_err();
+            assert_eq!(verdict.reason(), Reason::InvalidSpec);
+            assert!(verdict.message().contains(config), "{verdict:?}");
+            assert!(!needs_finalizer(&own));
+        }
+    }
+}

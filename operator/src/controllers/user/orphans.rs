@@ -1,0 +1,71 @@
+//! Revokes principals whose Users were deleted while the brokers could not be reached, or that
+//! returned with restored volumes.
+//!
+//! A marker ACL distinguishes them from manually created principals. It is stored with the
+//! credentials, so no restore can separate the two.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crds::cluster::resource::Cluster;
+use crds::user::resource::User;
+use kube::ResourceExt as _;
+use kube::api::DynamicObject;
+use security::Principal;
+use security::acl::{Acl, AclFilter, Operation, Permission, ResourceType};
+
+use super::brokers::Brokers;
+use super::{revoke, validate};
+use crate::clients::kafka::{KafkaFailure, within};
+use crate::kubernetes::api;
+use crate::reconciler::context::Context;
+
+/// Persisted in the brokers' metadata, so it must not change.
+const MARKER_ID: &str = "vltava.dev/managed-user";
+
+/// Returns the marker. As a deny rule, it grants nothing, is created first and is deleted last.
+pub(super) fn marker(principal: &Principal) -> Acl {
+    let rule = Acl::allow(principal, Operation::Describe, ResourceType::TransactionalId, MARKER_ID);
+    Acl { permission: Permission::Deny, ..rule }
+}
+
+/// Removes the passwords, ACLs and quotas of marked principals that have no User.
+pub(crate) async fn revoke_orphans(cluster: &Cluster, ctx: &Context) -> Result<(), KafkaFailure> {
+    let home = cluster.namespace().unwrap_or_default();
+    let address = ctx.kafka.prepare(&ctx.client, &home, &cluster.name_any()).await?;
+    let mut markers = AclFilter::exactly(&marker(&Principal::anonymous()));
+    markers.principal = None;
+    // List principals before Users, so that a missing User is known to be deleted.
+    let markers = within(ctx.kafka.admin(&address).describe_acls(&markers)).await?;
+    let mut marked = BTreeMap::<_, Vec<_>>::new();
+    for Acl { principal, .. } in &markers {
+        let (namespace, name) =
+            principal.name().split_once('/').unwrap_or((&home, principal.name()));
+        marked.entry(namespace).or_default().push((name, principal));
+    }
+    for (namespace, principals) in marked {
+        let mut users = BTreeSet::new();
+        if validate::admits(cluster, namespace) {
+            if !ctx.config.watches(namespace) {
+                continue;
+            }
+            api::each::<User>(&ctx.client, namespace, |user| {
+                users.extend(refers_to(user, cluster).then(|| user.name_any()));
+            })
+            .await?;
+        }
+        for (name, principal) in principals {
+            if !users.contains(name) {
+                ctx.may_act(&home).await?.map_err(KafkaFailure::Later)?;
+                revoke::empty(&Brokers::of(ctx, cluster, principal).await?).await?;
+                tracing::info!(address, %principal, "revoked a principal whose User is gone");
+            }
+        }
+    }
+    Ok(())
+}
+
+fn refers_to(user: &DynamicObject, cluster: &Cluster) -> bool {
+    let reference = &user.data["spec"]["clusterRef"];
+    let namespace = reference["namespace"].as_str().or(user.metadata.namespace.as_deref());
+    reference["name"] == cluster.name_any() && namespace == cluster.metadata.namespace.as_deref()
+}

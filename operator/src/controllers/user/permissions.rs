@@ -1,0 +1,178 @@
+//! Converts permissions between shorthand, `spec.acls` entries and broker ACLs. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crds::Reason;
+use crds::user::AclOperation::{self, Create, Delete, DescribeConfigs, Read, Write};
+use crds::user::AclResourceType::{self, Group, Topic, TransactionalId};
+use crds::user::access::Access;
+use crds::user::resource::UserSpec;
+use crds::user::{Acl, AclPermission, AclResource, PatternType};
+use security::Principal;
+use security::acl::{self as kafka, CLUSTER, Operation, Permission, ResourceType, WILDCARD};
+
+use crate::kubernetes::conditions::Verdict;
+
+/// Longest name in an entry of `spec.acls`.
+const MAX_NAME_BYTES: usize = 249;
+/// Longest name and host together, as JSON. The brokers allow 2,048 bytes, including the principal.
+const MAX_ENCODED_BYTES: usize = 1200;
+
+/// Operations that are allowed on resources. A `*` at the end of a name makes it a prefix.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Rights(BTreeSet<(AclResourceType, String, AclOperation)>);
+
+impl Rights {
+    /// Returns the base permissions of workers, whose REST API reads its callers' ACLs.
+    pub(crate) fn of_workers() -> Self {
+        Self([(AclResourceType::Cluster, CLUSTER.to_owned(), AclOperation::Describe)].into())
+    }
+
+    /// Adds permissions. Ignores invalid resource names, which would make the User invalid.
+    pub(crate) fn allow(&mut self, of: AclResourceType, name: &str, operations: &[AclOperation]) {
+        if !name.is_empty() && name.trim_end_matches('*').len() <= MAX_NAME_BYTES {
+            self.0.extend(operations.iter().map(|operation| (of, name.to_owned(), *operation)));
+        }
+    }
+
+    /// Adds the permissions of an `access` field.
+    pub(crate) fn add_access(&mut self, access: Option<&Access>) {
+        let Some(access) = access else { return };
+        for topic in &access.reads {
+            self.allow(Topic, topic, &[Read, DescribeConfigs]);
+        }
+        for topic in &access.writes {
+            self.allow(Topic, topic, &[Write, Create, DescribeConfigs]);
+        }
+        for group in &access.groups {
+            self.allow(Group, group, &[Read, Delete]);
+        }
+    }
+
+    pub(crate) fn add(&mut self, other: &Self) {
+        self.0.extend(other.0.iter().cloned());
+    }
+
+    pub(crate) fn contains(&self, other: &Self) -> bool {
+        self.0.is_superset(&other.0)
+    }
+
+    /// Returns the intersection with `other`.
+    pub(crate) fn within(&self, other: &Self) -> Self {
+        Self(&self.0 & &other.0)
+    }
+
+    /// Converts to `spec.acls` entries, one per resource.
+    pub(crate) fn entries(&self) -> Vec<Acl> {
+        let mut resources = BTreeMap::<_, Vec<_>>::new();
+        for (of, name, operation) in &self.0 {
+            resources.entry((*of, name.as_str())).or_default().push(*operation);
+        }
+        let entry = |((type_, name), operations): ((_, &str), _)| {
+            let (name, pattern_type) = match name.strip_suffix('*') {
+                Some(prefix) if !prefix.is_empty() => (prefix, PatternType::Prefix),
+                _ => (name, PatternType::Literal),
+            };
+            let resource = AclResource { type_, name: Some(name.to_owned()), pattern_type };
+            Acl { resource, operations, permission: AclPermission::Allow, host: None }
+        };
+        resources.into_iter().map(entry).collect()
+    }
+
+    /// The reverse of [`Self::entries`].
+    pub(crate) fn of_entries(entries: &[Acl]) -> Self {
+        let mut rights = Self::default();
+        for Acl { resource, operations, permission, .. } in entries {
+            let end = if resource.pattern_type == PatternType::Prefix { "*" } else { "" };
+            if let (Some(name), AclPermission::Allow) = (&resource.name, permission) {
+                rights.allow(resource.type_, &format!("{name}{end}"), operations);
+            }
+        }
+        rights
+    }
+}
+
+/// All ACLs that a spec gives its principal. Brokers derive `Describe` from `Read` and `Write`.
+///
+/// An invalid entry yields a verdict. It allows nothing, or denies all names on all hosts.
+pub(super) fn of_spec(
+    spec: &UserSpec,
+    principal: &Principal,
+) -> (BTreeSet<kafka::Acl>, Option<Verdict>) {
+    let mut short = Rights::default();
+    spec.reads.iter().for_each(|topic| short.allow(Topic, topic, &[Read]));
+    spec.writes.iter().for_each(|topic| short.allow(Topic, topic, &[Write]));
+    spec.group.iter().for_each(|group| short.allow(Group, group, &[Read]));
+    spec.transactional_id.iter().for_each(|id| short.allow(TransactionalId, id, &[Write]));
+    let (mut acls, mut problem) = (BTreeSet::new(), None);
+    for (index, entry) in spec.acls.iter().chain(&short.entries()).enumerate() {
+        let mut rule = rule(entry, principal);
+        if let Some(defect) = defect(entry) {
+            let text = format!("spec.acls[{index}]{defect}");
+            problem.get_or_insert(Verdict::stalled(Reason::InvalidSpec, text));
+            if entry.permission == AclPermission::Allow {
+                continue;
+            }
+            WILDCARD.clone_into(&mut rule.host);
+            if rule.resource_type != ResourceType::Cluster {
+                WILDCARD.clone_into(&mut rule.resource_name);
+                rule.pattern_type = kafka::PatternType::Literal;
+            }
+        }
+        let each = |named: &_| kafka::Acl { operation: operation(*named), ..rule.clone() };
+        acls.extend(entry.operations.iter().map(each));
+    }
+    (acls, problem)
+}
+
+/// Describes why an entry is invalid, as a continuation of its path.
+fn defect(entry: &Acl) -> Option<&'static str> {
+    let AclResource { name, type_, .. } = &entry.resource;
+    if name.is_none() && *type_ != AclResourceType::Cluster {
+        Some(".resource has no name: write one, or * for all")
+    } else if serde_json::json!([name, entry.host]).to_string().len() > MAX_ENCODED_BYTES {
+        Some(" is too long for the brokers: shorten its name or host")
+    } else {
+        None
+    }
+}
+
+/// An entry for all operations.
+fn rule(entry: &Acl, principal: &Principal) -> kafka::Acl {
+    let name = entry.resource.name.as_deref().unwrap_or(WILDCARD);
+    let (of, name) = match entry.resource.type_ {
+        Topic => (ResourceType::Topic, name),
+        Group => (ResourceType::Group, name),
+        TransactionalId => (ResourceType::TransactionalId, name),
+        AclResourceType::Cluster => (ResourceType::Cluster, CLUSTER),
+    };
+    let mut rule = kafka::Acl::allow(principal, Operation::All, of, name);
+    if entry.permission == AclPermission::Deny {
+        rule.permission = Permission::Deny;
+    }
+    if let Some(host) = &entry.host {
+        rule.host.clone_from(host);
+    }
+    let is_prefix = entry.resource.pattern_type == PatternType::Prefix;
+    if is_prefix && name != WILDCARD && of != ResourceType::Cluster {
+        rule.prefixed()
+    } else {
+        rule
+    }
+}
+
+fn operation(named: AclOperation) -> Operation {
+    match named {
+        AclOperation::All => Operation::All,
+        Read => Operation::Read,
+        Write => Operation::Write,
+        Create => Operation::Create,
+        Delete => Operation::Delete,
+        AclOperation::Alter => Operation::Alter,
+        AclOperation::Describe => Operation::Describe,
+        AclOperation::ClusterAction => Operation::ClusterAction,
+        DescribeConfigs => Operation::DescribeConfigs,
+        AclOperation::AlterConfigs => Operation::AlterConfigs,
+        AclOperation::IdempotentWrite => Operation::IdempotentWrite,
+    }
+}

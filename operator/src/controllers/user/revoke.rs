@@ -1,0 +1,102 @@
+//! Revokes a User's access. The finalizer is present from before the first grant until everything
+//! is revoked.
+
+use crds::Reason;
+use crds::user::resource::User;
+use kube::ResourceExt as _;
+
+use super::brokers::Brokers;
+use super::dereference::Live;
+use super::plan::{self, Account};
+use super::{secret, validate, worker};
+use crate::clients::kafka::KafkaFailure;
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::finalizer;
+use crate::reconciler::context::Context;
+
+/// Revokes a deleted User. Returns the reason to wait, if any.
+pub(super) async fn deleted(
+    object: &User,
+    live: &Live,
+    ctx: &Context,
+) -> Result<Option<Verdict>, ApiFailure> {
+    if finalizer::has(object) && worker::is_still_needed(object, ctx).await? {
+        return Ok(Some(waits("its workers stop first, and commit their offsets")));
+    }
+    withdrawn(object, live, ctx).await
+}
+
+/// Revokes a User that the cluster no longer allows. Returns the reason to wait, if any.
+pub(super) async fn withdrawn(
+    object: &User,
+    live: &Live,
+    ctx: &Context,
+) -> Result<Option<Verdict>, ApiFailure> {
+    if !finalizer::has(object) {
+        return Ok(None);
+    }
+    // Brokers without authentication do not manage ACLs.
+    let cluster = live.cluster.as_ref().filter(|cluster| {
+        let is_open = validate::security_of(cluster).is_none() && validate::stays_open(cluster);
+        !api::is_deleted(*cluster) && !is_open
+    });
+    if cluster.is_some_and(|cluster| {
+        cluster.spec.hibernate && cluster.status.as_ref().is_none_or(|it| it.ready_replicas == 0)
+    }) {
+        return Ok(Some(waits("the cluster is hibernated")));
+    }
+    let mut external = live.remote.as_ref();
+    if let Some(found) = external
+        && let Some(Err(why)) = &found.remote
+    {
+        if !found.deleting {
+            return Ok(Some(waits(why.message())));
+        }
+        // The credentials are gone permanently, as when the namespace is deleted.
+        let (namespace, name) = (object.namespace(), object.name_any());
+        tracing::warn!(
+            namespace,
+            name,
+            "cannot revoke a User: remove it from the external cluster"
+        );
+        external = None;
+    }
+    if cluster.is_some() || external.is_some() {
+        if let Err(why) = ctx.may_act(&object.namespace().unwrap_or_default()).await? {
+            return Ok(Some(waits(&why)));
+        }
+        let principal = validate::principal(object);
+        let emptied = async {
+            match (cluster, external) {
+                (Some(cluster), _) => empty(&Brokers::of(ctx, cluster, &principal).await?).await,
+                (_, Some(found)) => empty(&Brokers::at(ctx, &found.address, &principal)).await,
+                (None, None) => Ok(true),
+            }
+        };
+        match emptied.await {
+            Ok(true) => {}
+            Ok(false) => return Ok(Some(waits("waiting for all brokers to forget the user"))),
+            Err(failure) => return Ok(Some(waits(&failure.to_string()))),
+        }
+    }
+    let own = live.secret.as_ref().filter(|found| secret::refusal(object, found).is_none());
+    if let Some(own) = own {
+        api::delete(&ctx.client, own).await?;
+    }
+    finalizer::set(&ctx.client, object, false).await?;
+    Ok(None)
+}
+
+/// Returns whether the principal was already fully removed.
+pub(super) async fn empty(brokers: &Brokers<'_>) -> Result<bool, KafkaFailure> {
+    let changes = plan::plan(&Account::default(), &brokers.look(None).await?);
+    for change in &changes {
+        brokers.change(change, &[]).await?;
+    }
+    Ok(changes.is_empty())
+}
+
+fn waits(why: &str) -> Verdict {
+    Verdict::working(Reason::Deleting, format!("revoking its password and ACLs: {why}"))
+}

@@ -1,0 +1,121 @@
+//! Confines the User of a tenant to the tenant's prefix and limits. No I/O.
+
+use crds::Reason;
+use crds::cluster::tenant::Tenant;
+use security::Principal;
+use security::acl::{
+    Acl, CONNECT_LEADER_PREFIX, Operation, PatternType, Permission, ResourceType, WILDCARD,
+};
+
+use super::plan::{self, Account};
+use crate::kubernetes::conditions::Verdict;
+
+/// Keeps a tenant from exhausting the cluster's limit of 100,000 ACLs with a few Users.
+const MAX_ACLS_PER_USER: usize = 1000;
+const SINK_STEM: &str = "connect-";
+/// A Connect's group has the same stem as a sink's, and other operations on it would grant access
+/// to its REST API.
+const SINK_OPERATIONS: [Operation; 3] = [Operation::Read, Operation::Describe, Operation::Delete];
+/// Strings that may precede the prefix, since Connect and the registry derive names from others.
+const STEMS: [(ResourceType, &str); 6] = [
+    (ResourceType::Topic, ""),
+    (ResourceType::Group, ""),
+    (ResourceType::Group, SINK_STEM),
+    (ResourceType::TransactionalId, ""),
+    (ResourceType::TransactionalId, CONNECT_LEADER_PREFIX),
+    (ResourceType::TransactionalId, "schema-registry-"),
+];
+
+/// Reduces the account to the grant. `partitions` is the tenant's current total, and `reserved` has
+/// the groups and transactional ids of the Cluster's own workers. Returns a verdict if an ACL is
+/// entirely outside the prefix, or the tenant exceeds its limit.
+pub(super) fn limit(
+    tenant: &Tenant,
+    (partitions, reserved): (i32, &[Acl]),
+    principal: &Principal,
+    account: &mut Account<'_>,
+) -> Option<Verdict> {
+    let (prefix, mut problem) = (&tenant.prefix, None);
+    for acl in std::mem::take(&mut account.acls) {
+        let confined = confine(&acl, prefix);
+        if confined.is_empty() && acl.permission == Permission::Allow {
+            problem = Some(format!(
+                "a tenant's User cannot have access to {:?} {}: use names that begin with \
+                 {prefix}; the permitted ACLs are in effect",
+                acl.resource_type, acl.resource_name
+            ));
+        }
+        account.acls.extend(confined);
+    }
+    if account.acls.len() > MAX_ACLS_PER_USER {
+        problem = Some(format!(
+            "this User needs {} ACLs, and only {MAX_ACLS_PER_USER} are in effect, which is the \
+             limit for a tenant's User: replace names with prefixes",
+            account.acls.len()
+        ));
+        let mut acls = Vec::from_iter(std::mem::take(&mut account.acls));
+        // Losing a group would stop the consumption of every topic.
+        let is_topic = |acl: &Acl| acl.resource_type == ResourceType::Topic;
+        acls.sort_by_key(|acl| (acl.permission == Permission::Allow, is_topic(acl)));
+        account.acls.extend(acls.into_iter().take(MAX_ACLS_PER_USER));
+    }
+    for own in reserved {
+        if own.pattern_type == PatternType::Prefixed && prefix.starts_with(&own.resource_name) {
+            problem = Some(format!(
+                "a worker in the Cluster's namespace reserves every {:?} that begins with {}, \
+                 including all of this tenant's: rename that worker",
+                own.resource_type, own.resource_name
+            ));
+        }
+        let all = Acl { operation: Operation::All, principal: principal.clone(), ..own.clone() };
+        account.acls.extend(confine(&Acl { permission: Permission::Deny, ..all }, prefix));
+    }
+    for (key, max) in plan::quotas(tenant.quotas.as_ref()) {
+        account.quotas.entry(key).and_modify(|quota| *quota = quota.min(max)).or_insert(max);
+    }
+    // Topic resources cannot exceed the limit, but clients that create topics directly can.
+    if let Some(max) = tenant.max_partitions.filter(|max| partitions > *max) {
+        account.acls.extend([Operation::Create, Operation::Alter].map(|operation| Acl {
+            permission: Permission::Deny,
+            ..Acl::allow(principal, operation, ResourceType::Topic, prefix).prefixed()
+        }));
+        problem = Some(format!(
+            "the tenant has {partitions} partitions and its limit is {max}, so this User cannot \
+             add any: delete topics"
+        ));
+    }
+    problem.map(|text| Verdict::stalled(Reason::InvalidSpec, text))
+}
+
+/// Returns deny rules for all names of a tenant.
+pub(super) fn exclusions(tenant: &Tenant, principal: &Principal) -> Vec<Acl> {
+    let deny = |(of, stem): (_, &str)| {
+        let all = Acl::allow(principal, Operation::All, of, &format!("{stem}{}", tenant.prefix));
+        Acl { permission: Permission::Deny, ..all.prefixed() }
+    };
+    STEMS.map(deny).into()
+}
+
+/// Returns the intersection of an ACL with the tenant's names.
+fn confine(acl: &Acl, prefix: &str) -> Vec<Acl> {
+    let (name, mut confined) = (&acl.resource_name, Vec::new());
+    for (_, stem) in STEMS.into_iter().filter(|(of, _)| *of == acl.resource_type) {
+        let allowed = format!("{stem}{prefix}");
+        let is_prefix = acl.pattern_type == PatternType::Prefixed;
+        let narrowed = if name.starts_with(&allowed) {
+            acl.clone()
+        } else if name == WILDCARD || (is_prefix && allowed.starts_with(name)) {
+            Acl { resource_name: allowed, ..acl.clone() }.prefixed()
+        } else {
+            continue;
+        };
+        if stem == SINK_STEM {
+            let is_requested = |it: &Operation| [Operation::All, *it].contains(&acl.operation);
+            let operations = SINK_OPERATIONS.into_iter().filter(is_requested);
+            confined.extend(operations.map(|operation| Acl { operation, ..narrowed.clone() }));
+        } else {
+            confined.push(narrowed);
+        }
+    }
+    confined
+}

@@ -1,0 +1,129 @@
+//! Creates, updates and deletes the workers' User.
+//!
+//! Uses create and replace, because an apply would take over an unrelated User of the same name.
+
+use crds::Reason;
+use crds::user::AuthenticationType;
+use crds::user::resource::{User, UserSpec};
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::ResourceExt as _;
+
+use super::{Found, Login};
+use crate::controllers::user::Rights;
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::conditions::{self, Verdict};
+use crate::kubernetes::inherit;
+use crate::kubernetes::ownership::Owner;
+use crate::reconciler::Reconciled as _;
+use crate::reconciler::context::Context;
+use crate::workload::config_hash_of;
+
+/// Current and desired state of the workers.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Step<'a> {
+    pub(crate) set: Option<&'a StatefulSet>,
+    pub(crate) pods: &'a [Pod],
+    pub(crate) next: &'a StatefulSet,
+}
+
+impl Step<'_> {
+    fn owner(&self) -> Owner {
+        Owner::of(&self.next.metadata)
+    }
+
+    /// Returns whether a pod has an outdated configuration and may need different permissions.
+    fn has_earlier_pods(&self) -> bool {
+        self.pods.iter().any(|pod| config_hash_of(&pod.metadata) != template_hash(self.next))
+    }
+
+    /// Returns whether the next template starts workers whose permissions are new.
+    fn needs_ready_user(&self) -> bool {
+        let is_same =
+            |set| Login::of(set).is_some() && template_hash(set) == template_hash(self.next);
+        !self.set.is_some_and(is_same)
+    }
+}
+
+fn template_hash(set: &StatefulSet) -> Option<&str> {
+    config_hash_of(set.spec.as_ref()?.template.metadata.as_ref()?)
+}
+
+pub(crate) fn rights_of(user: &User) -> Rights {
+    Rights::of_entries(&user.spec.acls)
+}
+
+/// Returns whether the permissions have propagated to all brokers.
+pub(crate) fn has_rights(user: &User, rights: &Rights) -> bool {
+    let conditions = user.status.as_ref().map(|status| &*status.conditions).unwrap_or_default();
+    conditions::is_ready(conditions, user.metadata.generation) && rights_of(user).contains(rights)
+}
+
+/// Grants the permissions if the next template authenticates, and deletes the User once no pod
+/// does. `Err` is the reason the template must wait.
+pub(crate) async fn apply(
+    ctx: &Context,
+    found: &Found,
+    step: Step<'_>,
+    mut rights: Rights,
+) -> Result<Result<(), Verdict>, ApiFailure> {
+    let (Some(login), Some(cluster)) = (Login::of(step.next), &found.cluster) else {
+        let is_used =
+            step.set.and_then(Login::of).is_some() || step.pods.iter().any(Login::is_used_by);
+        if let Some(user) = found.user.as_ref().filter(|user| step.owner().owns(*user) && !is_used)
+        {
+            api::delete(&ctx.client, user).await?;
+        }
+        return Ok(Ok(()));
+    };
+    if let Some(verdict) = found.user.as_ref().and_then(|user| refusal(user, step)) {
+        return Ok(Err(verdict));
+    }
+    if let Some(user) = found.user.as_ref().filter(|_| step.has_earlier_pods()) {
+        rights.add(&rights_of(user));
+    }
+    let mut spec = UserSpec::new(&cluster.name_any(), AuthenticationType::Tls);
+    spec.acls = rights.entries();
+    let Some(user) = &found.user else {
+        let metadata =
+            ObjectMeta { name: Some(login.user), annotations: None, ..step.next.metadata.clone() };
+        let user =
+            api::create(&ctx.client, User::MANAGER, &User { metadata, spec, status: None }).await?;
+        return Ok(Err(unready(&user)));
+    };
+    // Preserve quotas that an administrator set on the User.
+    spec.quotas.clone_from(&user.spec.quotas);
+    let is_changed = user.spec != spec;
+    let mut metadata = step.owner().adopt(&user.metadata);
+    inherit::stamp(&mut metadata);
+    if is_changed || metadata != user.metadata {
+        api::replace(&ctx.client, User::MANAGER, &User { metadata, spec, ..user.clone() }).await?;
+    }
+    let verdict = unready(user);
+    let is_ready = !is_changed && has_rights(user, &rights);
+    let waits = !is_ready && step.needs_ready_user();
+    Ok(if waits { Err(verdict) } else { Ok(()) })
+}
+
+fn refusal(user: &User, step: Step<'_>) -> Option<Verdict> {
+    let name = user.name_any();
+    if api::is_deleted(user) {
+        let text = format!("waiting for the earlier User {name} to be deleted");
+        return Some(Verdict::working(Reason::Applying, text));
+    }
+    step.owner().check(user).err().map(|conflict| conflict.verdict())
+}
+
+/// Surfaces the generated User's status on its owner, where administrators look for it.
+fn unready(user: &User) -> Verdict {
+    let conditions = user.status.as_ref().map(|status| &*status.conditions).unwrap_or_default();
+    let ready = conditions.iter().find(|c| c.type_ == "Ready" && c.status == "False");
+    let why = ready.map(|ready| format!(": {}", ready.message)).unwrap_or_default();
+    let text = format!("waiting for User {}{why}", user.name_any());
+    if conditions::is_stalled(conditions) {
+        Verdict::stalled(Reason::Conflict, text)
+    } else {
+        Verdict::working(Reason::Applying, text)
+    }
+}

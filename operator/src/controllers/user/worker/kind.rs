@@ -1,0 +1,61 @@
+//! Worker kinds and their server names.
+
+use crds::user::resource::User;
+use kube::ResourceExt as _;
+
+use crate::controllers::user::cluster_namespace;
+use crate::kubernetes::ownership::owner_of;
+use crate::names;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    Connect,
+    StreamsApp,
+    SchemaRegistry,
+    /// Owned by a Cluster.
+    RestProxy,
+}
+
+impl Kind {
+    /// The kind and name of the object whose workers log in as this User.
+    pub(crate) fn of_user(user: &User) -> Option<(Self, &str)> {
+        let (kind, owner) = owner_of(&user.metadata)?;
+        let kind = match kind {
+            "Connect" => Self::Connect,
+            "StreamsApp" => Self::StreamsApp,
+            "SchemaRegistry" => Self::SchemaRegistry,
+            "Cluster" => Self::RestProxy,
+            _ => return None,
+        };
+        let is_at_home = Some(cluster_namespace(user)) == user.namespace();
+        (is_at_home && kind.user_name(owner) == user.name_any()).then_some((kind, owner))
+    }
+
+    /// Returns the User's name, which matches the StatefulSet's.
+    pub(super) fn user_name(self, owner: &str) -> String {
+        match self {
+            Self::Connect => names::connect::common(owner),
+            Self::StreamsApp => names::streams_app::common(owner),
+            Self::SchemaRegistry => names::schema_registry::common(owner),
+            Self::RestProxy => names::rest_proxy::common(owner),
+        }
+    }
+
+    /// Returns the host names for the Service, the pods and `kubectl port-forward`. Not
+    /// configurable.
+    pub(crate) fn server_names(self, owner: &str, namespace: &str) -> Vec<String> {
+        let common = self.user_name(owner);
+        let (service, headless) = match self {
+            Self::Connect => (common, names::connect::headless(owner)),
+            Self::StreamsApp => (names::streams_app::query(owner), common),
+            Self::SchemaRegistry => (common, names::schema_registry::headless(owner)),
+            Self::RestProxy => (common, names::rest_proxy::headless(owner)),
+        };
+        let mut names = vec![format!("{service}.{namespace}"), service.clone()];
+        for name in [service, format!("*.{headless}")] {
+            names.extend(["", ".cluster.local"].map(|end| format!("{name}.{namespace}.svc{end}")));
+        }
+        names.push("localhost".to_owned());
+        names
+    }
+}

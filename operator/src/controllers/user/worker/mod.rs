@@ -1,0 +1,104 @@
+//! The User that workers of a secured cluster authenticate as. It shares their name and owner, and
+//! uses a certificate.
+//!
+//! [`Found`] decides whether they authenticate, [`Login`] configures their pods, and [`apply`]
+//! reconciles the User.
+
+mod account;
+mod kind;
+mod pods;
+
+use crds::cluster::resource::Cluster;
+use crds::cluster::security::SecurityMode;
+use crds::user::resource::User;
+use k8s_openapi::api::apps::v1::StatefulSet;
+use kube::ResourceExt as _;
+use serde_json::json;
+
+use self::pods::file_flag;
+use super::validate::{MTLS_LISTENER, security_of, stays_open};
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::reconciler::context::Context;
+
+pub(crate) use self::account::{Step, apply, has_rights, rights_of};
+pub(crate) use self::kind::Kind;
+pub(super) use self::pods::is_still_needed;
+pub(crate) use self::pods::{Login, VOLUME, public_url, too_old};
+
+#[derive(Debug, Default)]
+pub(crate) struct Found {
+    /// Name of the User and of its Secret.
+    name: String,
+    cluster: Option<Cluster>,
+    /// The User with this name, regardless of owner.
+    pub(crate) user: Option<User>,
+}
+
+impl Found {
+    pub(crate) async fn read(
+        ctx: &Context,
+        kind: Kind,
+        namespace: &str,
+        owner: &str,
+        cluster: &str,
+    ) -> Result<Self, ApiFailure> {
+        let name = kind.user_name(owner);
+        let (cluster, user) = tokio::try_join!(
+            api::get(&ctx.client, namespace, cluster),
+            api::get(&ctx.client, namespace, &name),
+        )?;
+        Ok(Self { name, cluster, user })
+    }
+
+    /// Returns the workers' login based on the Cluster's status, or `None` for no authentication.
+    pub(crate) fn login(&self, set: Option<&StatefulSet>) -> Option<Login> {
+        let cluster = self.cluster.as_ref()?;
+        let Some(security) = security_of(cluster) else {
+            // A recreated Cluster has no status yet.
+            return set.and_then(Login::of).filter(|_| !stays_open(cluster));
+        };
+        let listener = security.listeners.iter().find(|listener| listener.name == MTLS_LISTENER);
+        let is_optional = security.mode == SecurityMode::Optional;
+        let login =
+            listener.map(|listener| Login::new(&self.name, &listener.bootstrap, is_optional));
+        login.or_else(|| set.and_then(Login::of))
+    }
+
+    /// Returns the StatefulSet whose default image to keep. Workers that enable authentication get
+    /// the operator's image, as they restart anyway and an older image may lack TLS.
+    pub(crate) fn image_source<'a>(&self, set: Option<&'a StatefulSet>) -> Option<&'a StatefulSet> {
+        set.filter(|set| self.login(Some(set)).is_none() || Login::of(set).is_some())
+    }
+
+    /// Returns a client with the operator's certificate if any worker may require it.
+    pub(crate) async fn https(&self, ctx: &Context) -> Result<Option<reqwest::Client>, ApiFailure> {
+        match (&self.cluster, self.user.as_ref().and_then(Kind::of_user)) {
+            (Some(cluster), Some(_)) => ctx.https(cluster).await,
+            _ => Ok(None),
+        }
+    }
+
+    /// Restarts workers that accept unauthenticated REST requests once the cluster requires
+    /// authentication. The rest of the template is unchanged.
+    pub(crate) async fn require_logins(
+        &self,
+        ctx: &Context,
+        set: Option<&StatefulSet>,
+    ) -> Result<(), ApiFailure> {
+        let is_required = self.login(set).is_some_and(|login| !login.is_optional);
+        let is_behind = |set: &&StatefulSet| Login::of(set).is_some_and(|login| login.is_optional);
+        let Some(set) = set.filter(is_behind).filter(|_| is_required) else { return Ok(()) };
+        let pod = set.spec.as_ref().and_then(|spec| spec.template.spec.as_ref());
+        let mut containers = pod.map(|pod| pod.containers.clone()).unwrap_or_default();
+        let args = containers.iter_mut().flat_map(|container| container.args.iter_mut().flatten());
+        for arg in args.filter(|arg| **arg == file_flag(true)) {
+            *arg = file_flag(false);
+        }
+        // A patch replaces the whole list, so it must be the one that was read.
+        let patch = json!({
+            "metadata": {"resourceVersion": set.resource_version()},
+            "spec": {"template": {"spec": {"containers": containers}}},
+        });
+        api::merge(&ctx.client, set, "require logins of", patch).await
+    }
+}

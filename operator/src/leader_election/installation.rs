@@ -1,0 +1,236 @@
+//! Determines which operator installation manages a namespace.
+//!
+//! Replicas of one installation elect a leader ([`crate::leader_election`]), but separate
+//! installations may watch the same objects, such as a cluster-wide and a namespaced one. Each
+//! namespace with objects therefore has a Lease that one installation renews. Others log this and
+//! stay idle there until it has not been renewed for [`LASTS`].
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
+use k8s_openapi::jiff::Timestamp;
+use kube::api::{ObjectMeta, PostParams};
+use kube::{Api, Client};
+
+use crate::config::OperatorConfig;
+use crate::kubernetes::api::ApiFailure;
+
+/// Name of the Lease in each namespace.
+const NAME: &str = "vltava-installation";
+/// Lease duration, more than twice the resync interval of a ready object.
+const LASTS: Duration = Duration::from_secs(180);
+/// Maximum age of the cached Lease state, except before disruptive actions.
+const RENEW: Duration = Duration::from_secs(20);
+/// Maximum attempts after write conflicts.
+const MAX_TRIES: usize = 3;
+
+/// The installation that manages a namespace.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Keeper {
+    This,
+    /// Another installation, identified by its namespace.
+    Another(String),
+}
+
+/// Cached Lease state of one namespace.
+#[derive(Debug, Default)]
+struct Seen {
+    /// When the Lease last named this installation.
+    ours: Option<Instant>,
+    /// A foreign Lease's version and when it was first seen locally, which avoids comparing clocks.
+    theirs: Option<(Option<String>, Instant)>,
+}
+
+pub(crate) struct Installation {
+    /// `None` if leader election is disabled.
+    client: Option<Client>,
+    /// The installation's namespace.
+    name: String,
+    /// State by namespace. The inner lock prevents concurrent reconciles from conflicting on one
+    /// Lease.
+    seen: Mutex<HashMap<String, Arc<tokio::sync::Mutex<Seen>>>>,
+}
+
+/// The action to take after reading the Lease.
+#[derive(Debug, PartialEq, Eq)]
+enum Step {
+    /// Acquire or renew the Lease.
+    Write,
+    Leave(String),
+}
+
+impl Installation {
+    pub(crate) fn new(client: Client, config: &OperatorConfig) -> Self {
+        Self {
+            client: config.leader_election.then_some(client),
+            name: config.own_namespace.clone(),
+            seen: Mutex::default(),
+        }
+    }
+
+    /// Returns the installation that manages a namespace. `now` bypasses the cache.
+    ///
+    /// # Errors
+    /// If the check fails. The operator must not act then either.
+    pub(crate) async fn keeper(&self, namespace: &str, now: bool) -> Result<Keeper, ApiFailure> {
+        let Some(client) = &self.client else { return Ok(Keeper::This) };
+        let seen = self.seen(namespace);
+        let mut seen = seen.lock().await;
+        let is_fresh = seen.ours.is_some_and(|at| at.elapsed() < RENEW);
+        if is_fresh && !now {
+            return Ok(Keeper::This);
+        }
+        let leases = Api::<Lease>::namespaced(client.clone(), namespace);
+        let failed = |e| ApiFailure::new(format!("use Lease {NAME} of namespace {namespace}"), e);
+        for _ in 0..MAX_TRIES {
+            let begun = Instant::now();
+            let found = match leases.get_opt(NAME).await {
+                Err(e) if is_forbidden(&e) => return Ok(seen.keep(begun)),
+                found => found.map_err(failed)?,
+            };
+            if let Step::Leave(other) = self.step(&mut seen, found.as_ref(), begun) {
+                return Ok(Keeper::Another(other));
+            }
+            if is_fresh && found.is_some() {
+                // It still names this installation, and need not be renewed yet.
+                return Ok(Keeper::This);
+            }
+            let lease = self.lease(found.as_ref());
+            let params = PostParams::default();
+            // The resource version guards against concurrent writes.
+            let written = match found {
+                Some(_) => leases.replace(NAME, &params, &lease).await,
+                None => leases.create(&params, &lease).await,
+            };
+            match written {
+                Ok(_) => return Ok(seen.keep(begun)),
+                Err(kube::Error::Api(e)) if matches!(e.code, 404 | 409) => {}
+                Err(e) if is_forbidden(&e) => return Ok(seen.keep(begun)),
+                Err(e) => return Err(failed(e)),
+            }
+        }
+        Ok(Keeper::Another("(unknown: the Lease changed concurrently)".to_owned()))
+    }
+
+    fn step(&self, seen: &mut Seen, lease: Option<&Lease>, now: Instant) -> Step {
+        let holder = lease.and_then(|lease| lease.spec.as_ref()?.holder_identity.clone());
+        let Some(other) = holder.filter(|holder| *holder != self.name) else { return Step::Write };
+        let version = lease.and_then(|lease| lease.metadata.resource_version.clone());
+        seen.ours = None;
+        match &seen.theirs {
+            Some((known, since)) if *known == version => {
+                if now.duration_since(*since) > LASTS {
+                    Step::Write
+                } else {
+                    Step::Leave(other)
+                }
+            }
+            _ => {
+                seen.theirs = Some((version, now));
+                Step::Leave(other)
+            }
+        }
+    }
+
+    fn lease(&self, there: Option<&Lease>) -> Lease {
+        let new = ObjectMeta { name: Some(NAME.to_owned()), ..ObjectMeta::default() };
+        let spec = LeaseSpec {
+            holder_identity: Some(self.name.clone()),
+            lease_duration_seconds: i32::try_from(LASTS.as_secs()).ok(),
+            renew_time: Some(MicroTime(Timestamp::now())),
+            ..LeaseSpec::default()
+        };
+        Lease { metadata: there.map_or(new, |there| there.metadata.clone()), spec: Some(spec) }
+    }
+
+    fn seen(&self, namespace: &str) -> Arc<tokio::sync::Mutex<Seen>> {
+        let mut all = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        Arc::clone(all.entry(namespace.to_owned()).or_default())
+    }
+}
+
+impl Seen {
+    fn keep(&mut self, at: Instant) -> Keeper {
+        *self = Self { ours: Some(at), theirs: None };
+        Keeper::This
+    }
+}
+
+/// Returns whether a Lease is impossible because of older RBAC, a quota or a terminating namespace.
+/// The operator then proceeds without one, so that finalizers cannot block namespace deletion.
+fn is_forbidden(error: &kube::Error) -> bool {
+    matches!(error, kube::Error::Api(status) if status.code == 403)
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::future::join_all;
+    use serde_json::json;
+
+    use super::*;
+    use crate::testing::FakeApi;
+
+    const PATH: &str = "/apis/coordination.k8s.io/v1/namespaces/shop/leases/vltava-installation";
+
+    fn installation(client: &Client, config: &OperatorConfig, namespace: &str) -> Installation {
+        let own_namespace = namespace.to_owned();
+        let config = OperatorConfig { leader_election: true, own_namespace, ..config.clone() };
+        Installation::new(client.clone(), &config)
+    }
+
+    #[tokio::test]
+    async fn only_one_installation_manages_namespace() {
+        let (api, ctx) = FakeApi::start().await;
+        let first = installation(&ctx.client, &ctx.config, "system");
+        let second = installation(&ctx.client, &ctx.config, "shop");
+        for now in [false, true, false] {
+            assert_eq!(first.keeper("shop", now).await.unwrap(), Keeper::This);
+            let other = Keeper::Another("system".to_owned());
+            assert_eq!(second.keeper("shop", now).await.unwrap(), other);
+        }
+        assert_eq!(api.get(PATH).unwrap()["spec"]["holderIdentity"], "system");
+        assert_eq!(second.keeper("other", false).await.unwrap(), Keeper::This);
+    }
+
+    #[tokio::test]
+    async fn concurrent_reconciles_do_not_conflict() {
+        let (_, ctx) = FakeApi::start().await;
+        let first = installation(&ctx.client, &ctx.config, "system");
+        let all = join_all((0..32).map(|_| first.keeper("shop", false))).await;
+        assert!(all.into_iter().all(|keeper| keeper.unwrap() == Keeper::This));
+    }
+
+    #[tokio::test]
+    async fn proceeds_when_lease_is_forbidden() {
+        let (api, ctx) = FakeApi::start().await;
+        api.terminate();
+        let first = installation(&ctx.client, &ctx.config, "system");
+        for now in [false, true] {
+            assert_eq!(first.keeper("shop", now).await.unwrap(), Keeper::This);
+        }
+        assert_eq!(api.get(PATH), None);
+    }
+
+    #[tokio::test]
+    async fn takes_over_expired_lease() {
+        let (_, ctx) = FakeApi::start().await;
+        let second = installation(&ctx.client, &ctx.config, "shop");
+        let lease = |version: &str| -> Lease {
+            let spec = json!({"holderIdentity": "system"});
+            serde_json::from_value(json!({"metadata": {"resourceVersion": version}, "spec": spec}))
+                .unwrap()
+        };
+        let (begun, mut seen) = (Instant::now(), Seen::default());
+        let leave = Step::Leave("system".to_owned());
+        let mut at = |version: &str, later: Duration| {
+            second.step(&mut seen, Some(&lease(version)), begun + later)
+        };
+        assert_eq!(at("1", Duration::ZERO), leave);
+        assert_eq!(at("1", LASTS), leave);
+        assert_eq!(at("2", LASTS * 2), leave, "it has been heard of");
+        assert_eq!(at("2", LASTS * 3 + Duration::from_secs(1)), Step::Write);
+    }
+}

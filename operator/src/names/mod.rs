@@ -1,0 +1,8 @@
+//! Names and labels of the objects that each kind creates.
+
+pub(crate) mod cluster;
+pub(crate) mod connect;
+pub(crate) mod console;
+pub(crate) mod rest_proxy;
+pub(crate) mod schema_registry;
+pub(crate) mod streams_app;

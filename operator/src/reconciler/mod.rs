@@ -1,0 +1,382 @@
+//! The generic controller loop, which reconciles each object and writes its status.
+
+pub(crate) mod backoff;
+pub(crate) mod children;
+pub(crate) mod context;
+pub(crate) mod diagnosis;
+pub(crate) mod fail_point;
+pub(crate) mod internal_topics;
+pub(crate) mod lag_throttle;
+mod object_counts;
+mod pause;
+pub(crate) mod references;
+pub(crate) mod remote;
+pub(crate) mod stuck_pods;
+pub(crate) mod topics;
+pub(crate) mod volumes;
+
+use std::future::Future;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use crds::{Condition, ConditionType, Reason};
+use futures_util::{Stream, StreamExt as _};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt as _;
+use kube::core::error_boundary::InvalidObject;
+use kube::runtime::controller::{Action, Config, Controller, Error};
+use kube::runtime::events::{Event, EventType};
+use kube::runtime::reflector::Store;
+use kube::runtime::watcher;
+use serde::Serialize;
+use serde_json::json;
+use tokio_util::sync::CancellationToken;
+
+pub(crate) use self::pause::is_requested as is_paused;
+use crate::kubernetes::api::{self, ApiFailure, Namespaced};
+use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::guarded::Guarded;
+use crate::kubernetes::inherit::Inherited;
+use crate::leader_election::installation::Keeper;
+use crate::metrics::Metrics;
+use crate::reconciler::context::Context;
+
+/// Maximum concurrent reconciles per kind.
+const CONCURRENCY: u16 = 16;
+/// Requeue delay without the leader lease, in which case the process is about to exit.
+const WITHOUT_LEASE: Duration = Duration::from_secs(5);
+/// Requeue delay while another installation manages the namespace.
+const ELSEWHERE: Duration = Duration::from_secs(30);
+/// Resync interval for the work that continues during a pause.
+const PAUSED: Duration = Duration::from_secs(60);
+/// Maximum backoff while the API server is unreachable.
+pub(crate) const UNREACHABLE: Duration = Duration::from_secs(5);
+/// Number of consecutive failures before they are reported in the status.
+const FAILURES_TO_TELL: u32 = 3;
+
+pub(crate) trait Reconciled: Namespaced + Send + Sync + 'static {
+    type Status: Clone + PartialEq + Default + Serialize + Send + Sync;
+    const KIND: &'static str;
+    /// The field manager for server-side apply.
+    const MANAGER: &'static str;
+
+    /// The status as it was last written.
+    fn status(&self) -> Option<&Self::Status>;
+    fn conditions(status: &Self::Status) -> &[Condition];
+    /// Writes generation and conditions into a status.
+    fn seal(status: &mut Self::Status, generation: Option<i64>, conditions: Vec<Condition>);
+    /// Runs the dereference, validate, build and apply steps.
+    fn reconcile(
+        object: &Self,
+        ctx: &Context,
+    ) -> impl Future<Output = Result<Outcome<Self::Status>, ApiFailure>> + Send;
+    /// Does the part of [`Self::reconcile`] that safety requires even while the object is paused.
+    fn while_paused(_: &Self, _: &Context) -> impl Future<Output = Result<(), ApiFailure>> + Send {
+        async { Ok(()) }
+    }
+}
+
+#[derive(Debug)]
+pub(crate) enum Outcome<S> {
+    /// The status to write and the requeue delay.
+    Found { verdict: Verdict, status: S, again: Option<Duration> },
+    /// The object is being deleted, so no status is written.
+    Gone,
+}
+
+macro_rules! reconciled {
+    ($kind:ident, $status:ident, $module:ident $(, while_paused = $paused:path)?) => {
+        impl crate::reconciler::Reconciled for $kind {
+            type Status = $status;
+            const KIND: &'static str = stringify!($kind);
+            const MANAGER: &'static str = concat!("vltava-operator-", stringify!($module));
+
+            fn status(&self) -> Option<&Self::Status> {
+                self.status.as_ref()
+            }
+            fn conditions(status: &Self::Status) -> &[crds::Condition] {
+                &status.conditions
+            }
+            fn seal(
+                status: &mut Self::Status,
+                generation: Option<i64>,
+                conditions: Vec<crds::Condition>,
+            ) {
+                status.observed_generation = generation;
+                status.conditions = conditions;
+            }
+            async fn reconcile(
+                object: &Self,
+                ctx: &crate::reconciler::context::Context,
+            ) -> Result<crate::reconciler::Outcome<Self::Status>, crate::kubernetes::api::ApiFailure> {
+                reconcile(object, ctx).await
+            }
+            $(async fn while_paused(
+                object: &Self,
+                ctx: &crate::reconciler::context::Context,
+            ) -> Result<(), crate::kubernetes::api::ApiFailure> {
+                $paused(object, ctx).await
+            })?
+        }
+    };
+}
+pub(crate) use reconciled;
+
+pub(crate) async fn run<K: Reconciled>(
+    controller: Controller<Guarded<K>>,
+    ctx: Arc<Context>,
+    stop: CancellationToken,
+) {
+    let (store, metrics) = (controller.store(), Arc::clone(&ctx.metrics));
+    let controller = controller
+        .with_config(Config::default().concurrency(CONCURRENCY))
+        .graceful_shutdown_on(stop.cancelled_owned());
+    let results = controller.run(
+        |object, ctx: Arc<Context>| async move { one::<K>(&object, &ctx).await },
+        retry::<K>,
+        ctx,
+    );
+    follow(results, store, metrics).await;
+}
+
+/// Returns the requeue action for a failed reconcile.
+pub(crate) fn retry<K: Reconciled>(
+    object: Arc<Guarded<K>>,
+    failure: &ApiFailure,
+    ctx: Arc<Context>,
+) -> Action {
+    Action::requeue(again(&ctx, &object.uid().unwrap_or_default(), failure).1)
+}
+
+/// Logs a controller's errors and counts its objects, until it ends.
+pub(crate) async fn follow<K: Reconciled, T>(
+    results: impl Stream<Item = Result<T, Error<ApiFailure, watcher::Error>>>,
+    store: Store<Guarded<K>>,
+    metrics: Arc<Metrics>,
+) {
+    let counting = object_counts::keep(store, metrics);
+    let running = results.for_each(|result| async {
+        match result {
+            Ok(_) | Err(Error::ObjectNotFound(_)) => {}
+            Err(error) => tracing::warn!(kind = K::KIND, %error, "the controller had an error"),
+        }
+    });
+    tokio::select! {
+        () = running => {}
+        never = counting => match never {},
+    }
+}
+
+pub(crate) async fn one<K: Reconciled>(
+    guard: &Guarded<K>,
+    ctx: &Context,
+) -> Result<Action, ApiFailure> {
+    let began = Instant::now();
+    if !ctx.tenure.holds().await? {
+        tracing::warn!(kind = K::KIND, "another operator holds the lease: nothing is done");
+        return Ok(Action::requeue(WITHOUT_LEASE));
+    }
+    let namespace = guard.namespace().unwrap_or_default();
+    if let Keeper::Another(other) = ctx.installation.keeper(&namespace, false).await? {
+        tracing::warn!(
+            kind = K::KIND,
+            namespace,
+            name = guard.name_any(),
+            "skipping reconcile: the operator in namespace {other} manages this namespace; \
+             uninstall one of the two, or give them different namespaces to watch"
+        );
+        return Ok(Action::requeue(ELSEWHERE));
+    }
+    let object = match &guard.0 {
+        Ok(object) => object,
+        Err(invalid) => {
+            refuse::<K>(invalid, ctx).await?;
+            ctx.metrics.reconciled(K::KIND, "stalled", began.elapsed());
+            return Ok(Action::await_change());
+        }
+    };
+    let uid = object.uid().unwrap_or_default();
+    if pause::is_requested(object) {
+        Inherited::of(object.meta()).scope(Box::pin(pause::hold(object, ctx))).await?;
+        ctx.backoff.succeeded(&uid);
+        ctx.metrics.reconciled(K::KIND, "paused", began.elapsed());
+        return Ok(Action::requeue(PAUSED));
+    }
+    let (result, action) = match reconcile(object, ctx).await {
+        Ok(Outcome::Gone) => {
+            ctx.backoff.succeeded(&uid);
+            ("deleted", Action::await_change())
+        }
+        Ok(Outcome::Found { verdict, status, again }) => {
+            ctx.backoff.succeeded(&uid);
+            write(object, ctx, &verdict, status).await?;
+            (word(&verdict), again.map_or_else(Action::await_change, Action::requeue))
+        }
+        Err(failure) => ("error", fail(object, ctx, &uid, &failure).await),
+    };
+    ctx.metrics.reconciled(K::KIND, result, began.elapsed());
+    Ok(action)
+}
+
+/// Reconciles an object, and passes its inherited labels and annotations on to its objects.
+async fn reconcile<K: Reconciled>(
+    object: &K,
+    ctx: &Context,
+) -> Result<Outcome<K::Status>, ApiFailure> {
+    let inherited = Inherited::of(object.meta());
+    ctx.inherited.update(&ctx.client, (K::KIND, object.meta()), &inherited).await?;
+    let problem = inherited.problem();
+    let mut outcome = inherited.scope(Box::pin(K::reconcile(object, ctx))).await?;
+    if let Outcome::Found { verdict: verdict @ Verdict::Ready(..), .. } = &mut outcome
+        && let Some(problem) = problem
+    {
+        *verdict = problem;
+    }
+    Ok(outcome)
+}
+
+fn word(verdict: &Verdict) -> &'static str {
+    match verdict {
+        Verdict::Ready(..) => "ready",
+        Verdict::Working(..) => "working",
+        Verdict::Stalled(..) => "stalled",
+    }
+}
+
+/// Requeues after an API failure, and reports it in the status if it persists.
+async fn fail<K: Reconciled>(object: &K, ctx: &Context, uid: &str, failure: &ApiFailure) -> Action {
+    let (failures, wait) = again(ctx, uid, failure);
+    tracing::warn!(
+        kind = K::KIND, namespace = object.namespace(), name = object.name_any(), failures, error = %failure,
+        "a reconcile failed"
+    );
+    if (failure.is_refusal() || failures >= FAILURES_TO_TELL)
+        && let Err(error) = write_failure(object, ctx, &failure.verdict()).await
+    {
+        // Do not count a second failure. The next reconcile reports it again.
+        tracing::debug!(kind = K::KIND, name = object.name_any(), %error, "failed to report a failure");
+    }
+    Action::requeue(wait)
+}
+
+/// Updates only the conditions. The rest comes from the live status, not the cache, since it
+/// records operations in progress.
+async fn write_failure<K: Reconciled>(
+    seen: &K,
+    ctx: &Context,
+    verdict: &Verdict,
+) -> Result<(), ApiFailure> {
+    let Some(mut object) = read_again(seen, ctx).await? else { return Ok(()) };
+    // Report the generation that was reconciled.
+    object.meta_mut().generation = seen.meta().generation;
+    let status = object.status().cloned().unwrap_or_default();
+    write(&object, ctx, verdict, status).await
+}
+
+/// Reads an object without the cache. Returns `None` if it was deleted or replaced.
+async fn read_again<K: Reconciled>(seen: &K, ctx: &Context) -> Result<Option<K>, ApiFailure> {
+    let namespace = seen.namespace().unwrap_or_default();
+    let object = api::get::<K>(&ctx.client, &namespace, &seen.name_any()).await?;
+    Ok(object.filter(|object| object.uid() == seen.uid()))
+}
+
+/// Records a failure and returns the count and delay. The delay stays short for API server outages,
+/// which end abruptly, and for conflicts, whose resolution causes no event.
+pub(crate) fn again(ctx: &Context, uid: &str, failure: &ApiFailure) -> (u32, Duration) {
+    let (failures, wait) = ctx.backoff.failed(uid);
+    (failures, if failure.code().is_some() { wait } else { wait.min(UNREACHABLE) })
+}
+
+/// Writes the status if it changed, and publishes an Event if readiness changed.
+async fn write<K: Reconciled>(
+    object: &K,
+    ctx: &Context,
+    verdict: &Verdict,
+    mut status: K::Status,
+) -> Result<(), ApiFailure> {
+    let before = object.status().map(|s| K::conditions(s).to_vec()).unwrap_or_default();
+    let generation = object.meta().generation;
+    let conditions = verdict.conditions(&before, generation, Time(Timestamp::now()));
+    let turned = turned(&before, &conditions);
+    K::seal(&mut status, generation, conditions);
+    if object.status() == Some(&status) {
+        return Ok(());
+    }
+    api::apply_status(&ctx.client, K::MANAGER, object, &status).await?;
+    ctx.metrics.wrote_status(K::KIND);
+    if turned {
+        publish(object, ctx, verdict).await;
+    }
+    Ok(())
+}
+
+/// Whether `Ready` has another status or reason than before.
+fn turned(before: &[Condition], now: &[Condition]) -> bool {
+    let ready = |all: &[Condition]| {
+        all.iter()
+            .find(|c| c.type_ == ConditionType::Ready.as_str())
+            .map(|c| (c.status.clone(), c.reason.clone()))
+    };
+    ready(before) != ready(now)
+}
+
+pub(crate) async fn publish<K: Reconciled>(object: &K, ctx: &Context, verdict: &Verdict) {
+    let is_failure =
+        matches!(verdict, Verdict::Stalled(..) | Verdict::Working(Reason::ConnectorFailed, _));
+    let type_ = if is_failure { EventType::Warning } else { EventType::Normal };
+    let event = Event {
+        type_,
+        reason: verdict.reason().as_str().to_owned(),
+        note: Some(verdict.message().chars().take(512).collect()),
+        action: "Reconcile".to_owned(),
+        secondary: None,
+    };
+    tracing::info!(
+        kind = K::KIND,
+        namespace = object.namespace(),
+        name = object.name_any(),
+        state = word(verdict),
+        reason = event.reason,
+        "{}",
+        verdict.message()
+    );
+    publish_event(object, ctx, &event).await;
+}
+
+pub(crate) async fn publish_event<K: Reconciled>(object: &K, ctx: &Context, event: &Event) {
+    ctx.events.publish(event, &object.object_ref(&())).await;
+}
+
+/// Sets the conditions of an object that fails to deserialize, as after a downgrade. Preserves the
+/// rest of the status, including unknown fields, which may record an operation in progress.
+async fn refuse<K: Reconciled>(invalid: &InvalidObject, ctx: &Context) -> Result<(), ApiFailure> {
+    let meta = &invalid.metadata;
+    let (Some(name), Some(namespace)) = (&meta.name, &meta.namespace) else { return Ok(()) };
+    tracing::warn!(
+        kind = K::KIND,
+        namespace,
+        name,
+        error = invalid.error,
+        "cannot deserialize an object"
+    );
+    let verdict = Verdict::stalled(
+        Reason::InvalidSpec,
+        format!("the object cannot be read: {}", invalid.error),
+    );
+    let object = api::get_any::<K>(&ctx.client, namespace, name).await?;
+    let Some(object) = object.filter(|object| object.metadata.uid == meta.uid) else {
+        return Ok(());
+    };
+    let seen = object.data.get("status").cloned().unwrap_or_else(|| json!({}));
+    let before = seen.get("conditions").cloned().map(serde_json::from_value);
+    let before: Vec<Condition> = before.and_then(Result::ok).unwrap_or_default();
+    let mut status = seen.clone();
+    status["observedGeneration"] = json!(meta.generation);
+    status["conditions"] =
+        json!(verdict.conditions(&before, meta.generation, Time(Timestamp::now())));
+    if status == seen {
+        return Ok(());
+    }
+    api::apply_status_by_name::<K, _>(&ctx.client, K::MANAGER, namespace, name, &status).await
+}

@@ -1,0 +1,42 @@
+//! Counts the objects of a kind by their state, for the metrics.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use kube::runtime::reflector::Store;
+
+use super::Reconciled;
+use crate::kubernetes::conditions;
+use crate::kubernetes::guarded::Guarded;
+use crate::metrics::Metrics;
+
+const INTERVAL: Duration = Duration::from_secs(10);
+
+pub(super) async fn keep<K: Reconciled>(
+    store: Store<Guarded<K>>,
+    metrics: Arc<Metrics>,
+) -> Infallible {
+    // Each watched namespace contributes to the same gauges.
+    let mut counted = [("ready", 0), ("working", 0), ("stalled", 0)];
+    loop {
+        let states: Vec<_> = store.state().iter().map(|object| state(object)).collect();
+        for (state, before) in &mut counted {
+            let now: i64 = states.iter().map(|s| i64::from(s == state)).sum();
+            metrics.add_objects(K::KIND, state, now - std::mem::replace(before, now));
+        }
+        tokio::time::sleep(INTERVAL).await;
+    }
+}
+
+fn state<K: Reconciled>(object: &Guarded<K>) -> &'static str {
+    let Ok(object) = &object.0 else { return "stalled" };
+    let conditions = object.status().map(K::conditions).unwrap_or_default();
+    if conditions::is_stalled(conditions) {
+        "stalled"
+    } else if conditions::is_ready(conditions, object.meta().generation) {
+        "ready"
+    } else {
+        "working"
+    }
+}

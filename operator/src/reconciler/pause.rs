@@ -1,0 +1,63 @@
+//! The annotation that stops the reconciliation of a resource.
+//!
+//! A paused resource keeps its last status, so that its dependents continue to work. The additional
+//! condition `Paused` confirms that no reconcile is in progress. The next reconcile removes it.
+
+use crds::user::resource::User;
+use crds::{Condition, ConditionStatus};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use k8s_openapi::jiff::Timestamp;
+use kube::ResourceExt as _;
+use serde_json::json;
+
+use super::{Reconciled, read_again};
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::labels::PAUSED;
+use crate::reconciler::context::Context;
+
+const CONDITION: &str = "Paused";
+
+/// Deletion overrides a pause. A User cannot be paused, because a guest could then keep permissions
+/// that the operator would withdraw.
+pub(crate) fn is_requested<K: Reconciled>(object: &K) -> bool {
+    let value = object.annotations().get(PAUSED);
+    value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
+        && !api::is_deleted(object)
+        && K::KIND != User::KIND
+}
+
+/// Reports the pause, and does the work that a pause must not stop.
+pub(super) async fn hold<K: Reconciled>(seen: &K, ctx: &Context) -> Result<(), ApiFailure> {
+    let result = K::while_paused(seen, ctx).await;
+    report(seen, ctx).await.and(result)
+}
+
+async fn report<K: Reconciled>(seen: &K, ctx: &Context) -> Result<(), ApiFailure> {
+    if seen.status().is_some_and(is_reported::<K>) {
+        return Ok(());
+    }
+    // The cached status may lack an operation that the last reconcile began.
+    let Some(object) = read_again(seen, ctx).await?.filter(is_requested) else { return Ok(()) };
+    let status = object.status().cloned().unwrap_or_default();
+    if is_reported::<K>(&status) {
+        return Ok(());
+    }
+    let mut conditions = K::conditions(&status).to_vec();
+    conditions.push(Condition {
+        type_: CONDITION.to_owned(),
+        status: ConditionStatus::True.as_str().to_owned(),
+        reason: CONDITION.to_owned(),
+        message: format!("reconciliation is paused; remove the annotation {PAUSED} to resume"),
+        observed_generation: None,
+        last_transition_time: Time(Timestamp::now()),
+    });
+    let mut status = json!(status);
+    status["conditions"] = json!(conditions);
+    let (namespace, name) = (object.namespace(), object.name_any());
+    tracing::info!(kind = K::KIND, namespace, name, "reconciliation is paused");
+    api::apply_status(&ctx.client, K::MANAGER, &object, &status).await
+}
+
+fn is_reported<K: Reconciled>(status: &K::Status) -> bool {
+    K::conditions(status).iter().any(|condition| condition.type_ == CONDITION)
+}

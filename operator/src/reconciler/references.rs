@@ -1,0 +1,287 @@
+//! Resolves references, which are by name within the object's namespace.
+
+use std::sync::Arc;
+
+use crds::autoscaling::Autoscaling;
+use crds::cluster::resource::Cluster;
+use crds::cluster::tenant::Tenant;
+use crds::{Condition, Reason};
+use k8s_openapi::jiff::{SignedDuration, Timestamp};
+use kube::{Resource, ResourceExt as _};
+
+use crate::cluster_info::defaults;
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::conditions::{self, Verdict};
+use crate::reconciler::context::Context;
+use crate::reconciler::remote;
+use crate::reconciler::remote::Remote;
+
+/// How long a new object's references may be missing before that is an error, since a pipeline's
+/// objects are applied sequentially.
+const GRACE: SignedDuration = SignedDuration::from_secs(20);
+
+/// How long to wait for all brokers of a new cluster, so that topics are not placed on only the
+/// first ones.
+const FIRST_START: SignedDuration = SignedDuration::from_mins(2);
+
+/// The Cluster or RemoteCluster that a `clusterRef` names.
+#[derive(Clone, Debug)]
+pub(crate) struct ClusterFound {
+    /// The key of the operator's client. For a Cluster, it is the bootstrap address.
+    pub(crate) address: String,
+    /// Whether all brokers are serving and none is being changed.
+    pub(crate) ready: bool,
+    /// Whether any broker is serving, which suffices for dependent objects.
+    pub(crate) serves: bool,
+    pub(crate) deleting: bool,
+    /// The reason of its `Ready` condition.
+    pub(crate) reason: String,
+    /// Whether it needs user action, possibly on another object.
+    pub(crate) stalled: bool,
+    /// The default replication factor.
+    pub(crate) copies: i32,
+    /// For a RemoteCluster, its settings or the reason why it cannot be used.
+    pub(crate) remote: Option<Result<Arc<Remote>, Verdict>>,
+}
+
+impl ClusterFound {
+    pub(crate) async fn get(
+        ctx: &Context,
+        namespace: &str,
+        name: &str,
+    ) -> Result<Option<Self>, ApiFailure> {
+        let found = api::get::<Cluster>(&ctx.client, namespace, name).await?;
+        let Some(found) = found else { return Self::get_remote(ctx, namespace, name).await };
+        let address = ctx.kafka.prepare(&ctx.client, namespace, name).await?;
+        let conditions = found.status.as_ref().map(|s| s.conditions.as_slice()).unwrap_or_default();
+        let ready = is_running(&found) || is_stalled_intact(&found);
+        let is_hibernated = found.spec.hibernate;
+        Ok(Some(Self {
+            address,
+            ready,
+            serves: ready || serves(&found, Timestamp::now()),
+            deleting: api::is_deleted(&found),
+            reason: if is_hibernated { "hibernated".to_owned() } else { ready_reason(conditions) },
+            stalled: conditions::is_stalled(conditions),
+            copies: defaults::copies_of_new_topics(&found.spec),
+            remote: None,
+        }))
+    }
+
+    pub(crate) async fn get_remote(
+        ctx: &Context,
+        namespace: &str,
+        name: &str,
+    ) -> Result<Option<Self>, ApiFailure> {
+        let Some(found) = remote::get(ctx, namespace, name).await? else { return Ok(None) };
+        let remote = Box::pin(Remote::resolve(&found, ctx)).await?;
+        let conditions = found.status.as_ref().map(|s| s.conditions.as_slice()).unwrap_or_default();
+        let ready = remote.is_ok() && conditions::is_ready(conditions, found.metadata.generation);
+        let waiting = |why: Verdict| {
+            let text = format!("waiting for RemoteCluster {name}: {}", why.message());
+            Verdict::working(Reason::ClusterNotReady, text)
+        };
+        Ok(Some(Self {
+            address: remote::client_key(&found),
+            ready,
+            serves: ready,
+            deleting: api::is_deleted(&found),
+            reason: ready_reason(conditions),
+            stalled: false,
+            copies: 1,
+            remote: Some(remote.map(Arc::new).map_err(waiting)),
+        }))
+    }
+
+    /// Returns the RemoteCluster, if this is a usable one.
+    pub(crate) fn remote(&self) -> Option<&Arc<Remote>> {
+        self.remote.as_ref()?.as_ref().ok()
+    }
+
+    pub(crate) fn tenant(&self) -> Option<&Tenant> {
+        self.remote()?.tenant.as_ref()
+    }
+
+    /// Returns the prefix that all names must have, which is empty except for a tenant.
+    pub(crate) fn prefix(&self) -> &str {
+        self.tenant().map_or("", |tenant| &tenant.prefix)
+    }
+
+    /// Returns the address for workers that have no User.
+    pub(crate) fn bootstrap(&self) -> &str {
+        self.remote().map_or(&self.address, |remote| &remote.connection.bootstrap)
+    }
+
+    /// Checks that a tenant may use `name`, which comes from `field`.
+    pub(crate) fn check_prefix(&self, field: &str, name: &str) -> Result<(), Verdict> {
+        let prefix = self.prefix();
+        if name.starts_with(prefix) {
+            return Ok(());
+        }
+        let text = format!("{field}: {name} must begin with the tenant's prefix {prefix}");
+        Err(Verdict::stalled(Reason::InvalidSpec, text))
+    }
+
+    /// Checks that the lag is known, which comes from the metrics of Vltava's brokers.
+    pub(crate) fn check_autoscaling(&self, spec: Option<&Autoscaling>) -> Result<(), Verdict> {
+        if spec.is_none() || self.remote().is_none_or(|remote| remote.tenant.is_some()) {
+            return Ok(());
+        }
+        let text = "spec.autoscaling is not supported with an external cluster: use KEDA";
+        Err(Verdict::stalled(Reason::Unsupported, text))
+    }
+}
+
+/// Returns whether all brokers serve the current spec. A hibernated cluster is also `Ready`.
+pub(crate) fn is_running(cluster: &Cluster) -> bool {
+    let conditions = cluster.status.as_ref().map(|status| status.conditions.as_slice());
+    !cluster.spec.hibernate
+        && conditions::is_ready(conditions.unwrap_or_default(), cluster.metadata.generation)
+}
+
+/// Returns whether a change is stalled without affecting the brokers, such as a rejected resize.
+fn is_stalled_intact(cluster: &Cluster) -> bool {
+    cluster.status.as_ref().is_some_and(|status| {
+        conditions::is_stalled(&status.conditions)
+            && status.scaling.is_none()
+            && status.ready_replicas >= status.replicas.max(1)
+            && status.brokers.iter().all(|broker| broker.ready)
+    })
+}
+
+/// Returns whether a broker is serving and the initial wait is over.
+fn serves(cluster: &Cluster, now: Timestamp) -> bool {
+    let created = cluster.metadata.creation_timestamp.as_ref();
+    let is_new = created.is_some_and(|created| now.duration_since(created.0) < FIRST_START);
+    !is_new && cluster.status.as_ref().is_some_and(|status| status.ready_replicas > 0)
+}
+
+pub(crate) fn ready_reason(conditions: &[Condition]) -> String {
+    conditions.iter().find(|c| c.type_ == "Ready").map(|c| c.reason.clone()).unwrap_or_default()
+}
+
+/// Returns the cluster if it exists and is ready.
+pub(crate) fn cluster_ready<'a, K: Resource>(
+    object: &K,
+    cluster: Option<&'a ClusterFound>,
+    name: &str,
+) -> Result<&'a ClusterFound, Verdict> {
+    let cluster = cluster_there(object, cluster, name)?;
+    if cluster.ready { Ok(cluster) } else { Err(unready(name, cluster, None)) }
+}
+
+/// Returns the cluster if it exists and any broker is serving.
+pub(crate) fn cluster_serving<'a, K: Resource>(
+    object: &K,
+    cluster: Option<&'a ClusterFound>,
+    name: &str,
+) -> Result<&'a ClusterFound, Verdict> {
+    let cluster = cluster_there(object, cluster, name)?;
+    if cluster.serves { Ok(cluster) } else { Err(unready(name, cluster, None)) }
+}
+
+/// Returns the verdict for an unready cluster. `why` describes the blocked operation.
+pub(crate) fn unready(name: &str, cluster: &ClusterFound, why: Option<&str>) -> Verdict {
+    let why = why.map(|why| format!("; until then: {why}")).unwrap_or_default();
+    let text = format!("waiting for Cluster {name}, which is not ready: {}{why}", cluster.reason);
+    Verdict::working(Reason::ClusterNotReady, text)
+}
+
+/// Returns the cluster if it exists, so that running workloads continue during broker restarts.
+pub(crate) fn cluster_there<'a, K: Resource>(
+    object: &K,
+    cluster: Option<&'a ClusterFound>,
+    name: &str,
+) -> Result<&'a ClusterFound, Verdict> {
+    let Some(cluster) = cluster else {
+        let namespace = object.namespace().unwrap_or_default();
+        let text = format!(
+            "there is no Cluster {name} in namespace {namespace}: create it or correct spec.clusterRef.name"
+        );
+        return Err(awaited(object, Reason::ClusterNotFound, text, Timestamp::now()));
+    };
+    if let Some(Err(verdict)) = &cluster.remote {
+        return Err(verdict.clone());
+    }
+    if cluster.deleting {
+        return Err(Verdict::working(
+            Reason::ClusterNotReady,
+            format!("Cluster {name} is being deleted"),
+        ));
+    }
+    Ok(cluster)
+}
+
+/// Returns the verdict for a missing reference: waiting while the object is new, then stalled.
+pub(crate) fn awaited<K: Resource>(
+    object: &K,
+    reason: Reason,
+    text: String,
+    now: Timestamp,
+) -> Verdict {
+    let created = object.meta().creation_timestamp.as_ref();
+    match created {
+        Some(created) if now.duration_since(created.0) < GRACE => Verdict::working(reason, text),
+        _ => Verdict::stalled(reason, text),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crds::Topic;
+
+    fn topic() -> Topic {
+        serde_json::from_value(serde_json::json!({
+            "apiVersion": crds::API_VERSION, "kind": "Topic",
+            "metadata": {"name": "t", "namespace": "n", "creationTimestamp": "2026-01-01T00:00:00Z"},
+            "spec": {"clusterRef": {"name": "demo"}}}))
+        .unwrap()
+    }
+
+    #[test]
+    fn a_young_object_waits_and_an_old_one_stalls() {
+        let at = |text: &str| {
+            awaited(&topic(), Reason::ClusterNotFound, String::new(), text.parse().unwrap())
+        };
+        assert!(matches!(at("2026-01-01T00:00:10Z"), Verdict::Working(..)));
+        assert!(matches!(at("2026-01-01T00:00:20Z"), Verdict::Stalled(..)));
+    }
+
+    #[test]
+    fn unready_cluster_exists_but_is_not_ready() {
+        let found = ClusterFound {
+            remote: None,
+            address: "a:1".into(),
+            ready: false,
+            serves: true,
+            deleting: false,
+            reason: "PodsNotReady".into(),
+            stalled: false,
+            copies: 1,
+        };
+        assert!(cluster_there(&topic(), Some(&found), "demo").is_ok());
+        assert!(cluster_serving(&topic(), Some(&found), "demo").is_ok());
+        let verdict = cluster_ready(&topic(), Some(&found), "demo").unwrap_err();
+        assert_eq!(
+            (verdict.reason(), verdict.message()),
+            (Reason::ClusterNotReady, "waiting for Cluster demo, which is not ready: PodsNotReady")
+        );
+    }
+
+    #[test]
+    fn one_broker_suffices_after_initial_wait() {
+        let cluster = |ready: i32| -> Cluster {
+            let created = "2026-01-01T00:00:00Z";
+            serde_json::from_value(serde_json::json!({
+                "apiVersion": crds::API_VERSION, "kind": "Cluster",
+                "metadata": {"name": "demo", "creationTimestamp": created},
+                "spec": {}, "status": {"readyReplicas": ready}}))
+            .unwrap()
+        };
+        let serves = |ready, at: &str| serves(&cluster(ready), at.parse().unwrap());
+        assert!(!serves(2, "2026-01-01T00:01:00Z"));
+        assert!(serves(2, "2026-01-01T00:02:00Z"));
+        assert!(!serves(0, "2026-01-01T00:02:00Z"));
+    }
+}

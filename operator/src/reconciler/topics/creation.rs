@@ -1,0 +1,127 @@
+//! Batches concurrent topic creations. Brokers process a connection's requests sequentially and
+//! flush the metadata log for each.
+
+use std::collections::{HashMap, VecDeque};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+
+use client::{ApiError, NewTopic};
+use tokio::sync::oneshot;
+
+use crate::clients::kafka::KafkaFailure;
+
+/// Maximum partitions per batch. Brokers reject the whole request if it has too many.
+const MAX_PARTITIONS: i32 = 256;
+
+type Created = Result<(), KafkaFailure>;
+type Answers = Result<Vec<(String, Result<(), ApiError>)>, KafkaFailure>;
+type Waiting = (NewTopic, oneshot::Sender<Created>);
+
+/// Pending topic creations by cluster address.
+#[derive(Debug, Default)]
+pub(crate) struct Creations(Mutex<HashMap<String, Weak<Queue>>>);
+
+#[derive(Debug, Default)]
+struct Queue {
+    waiting: Mutex<VecDeque<Waiting>>,
+    /// Held while a request is in flight.
+    turn: tokio::sync::Mutex<()>,
+}
+
+impl Creations {
+    /// Creates a topic immediately, or in the next batch if a request is in flight.
+    pub(crate) async fn create<F: Future<Output = Answers>>(
+        &self,
+        address: &str,
+        topic: NewTopic,
+        send: impl Fn(Vec<NewTopic>) -> F,
+    ) -> Created {
+        let queue = self.queue(address);
+        let (sender, mut answer) = oneshot::channel();
+        queue.waiting.lock().unwrap_or_else(PoisonError::into_inner).push_back((topic, sender));
+        loop {
+            let _turn = tokio::select! {
+                biased;
+                created = &mut answer => return created.unwrap_or_else(|_| Err(unanswered())),
+                turn = queue.turn.lock() => turn,
+            };
+            let batch = queue.take();
+            if !batch.is_empty() {
+                let answers = send(batch.iter().map(|(topic, _)| topic.clone()).collect()).await;
+                for (topic, sender) in batch {
+                    // The caller may have been cancelled.
+                    sender.send(answer_for(&topic.name, &answers)).ok();
+                }
+            }
+        }
+    }
+
+    fn queue(&self, address: &str) -> Arc<Queue> {
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        all.retain(|_, queue| queue.strong_count() > 0);
+        let queue = all.get(address).and_then(Weak::upgrade).unwrap_or_default();
+        all.insert(address.to_owned(), Arc::downgrade(&queue));
+        queue
+    }
+}
+
+impl Queue {
+    /// Dequeues the first topic and as many more as fit in the request.
+    fn take(&self) -> Vec<Waiting> {
+        let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
+        waiting.retain(|(_, sender)| !sender.is_closed());
+        let (mut batch, mut partitions) = (Vec::<Waiting>::new(), 0_i32);
+        while let Some((next, _)) = waiting.front() {
+            partitions = partitions.saturating_add(next.partitions);
+            let is_twice = batch.iter().any(|(topic, _)| topic.name == next.name);
+            if !batch.is_empty() && (is_twice || partitions > MAX_PARTITIONS) {
+                break;
+            }
+            batch.extend(waiting.pop_front());
+        }
+        batch
+    }
+}
+
+fn answer_for(topic: &str, answers: &Answers) -> Created {
+    let answers = answers.as_ref().map_err(KafkaFailure::clone)?;
+    let (_, answer) = answers.iter().find(|(name, _)| name == topic).ok_or_else(unanswered)?;
+    answer.clone().map_err(Into::into)
+}
+
+fn unanswered() -> KafkaFailure {
+    KafkaFailure::Later("the creation of the topic got no answer".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use futures_util::future::join_all;
+    use protocol::ErrorCode;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn batches_creations_and_returns_per_topic_results() {
+        let (creations, sizes) = (Creations::default(), Mutex::new(Vec::new()));
+        let send = |topics: Vec<NewTopic>| {
+            sizes.lock().unwrap().push(topics.len());
+            let answer = |topic: NewTopic| match topic.name.as_str() {
+                "bad" => (topic.name, Err(ApiError::new(ErrorCode::INVALID_CONFIG))),
+                _ => (topic.name, Ok(())),
+            };
+            async move {
+                tokio::task::yield_now().await;
+                Ok(topics.into_iter().map(answer).collect())
+            }
+        };
+        let topics = [("a", 1), ("b", 1), ("bad", 1), ("c", 1), ("wide", 5000), ("d", 1), ("d", 1)];
+        let create = |(name, partitions)| {
+            creations.create("x:1", NewTopic::new(name).with_partitions(partitions), &send)
+        };
+        let all = tokio::time::timeout(Duration::from_secs(60), join_all(topics.map(create)));
+        let created: Vec<_> = all.await.unwrap().iter().map(Result::is_ok).collect();
+        assert_eq!(created, [true, true, false, true, true, true, true]);
+        assert_eq!(*sizes.lock().unwrap(), [1, 3, 1, 1, 1]);
+    }
+}

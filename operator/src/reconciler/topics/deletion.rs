@@ -1,0 +1,211 @@
+//! Finds other objects that refer to the same Kafka topic. A referenced topic is never deleted,
+//! because renaming an object is a delete and a create in either order.
+//!
+//! A Topic can only refer to a Cluster in its own namespace, so other namespaces are ignored.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use crds::Topic;
+use crds::topic::CONFIRM_DELETION;
+use kube::api::DynamicObject;
+use kube::{Client, ResourceExt as _};
+
+use super::grace::Graces;
+use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::finalizer;
+
+/// Maximum age of a shared list.
+pub(crate) const FRESH: Duration = Duration::from_secs(1);
+/// Maximum number of a cluster's topics that are deleted together without confirmation.
+pub(crate) const MAX_UNCONFIRMED: usize = 10;
+/// Annotation that records that a Topic was part of a mass deletion.
+pub(crate) const HELD: &str = "vltava.dev/deletion-held";
+
+/// Outcome for the topic of a deleted object.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Fate {
+    /// The named object takes over the topic.
+    Kept(String),
+    /// No successor yet. Check again after this delay.
+    Undecided(Duration),
+    /// It is part of a mass deletion that must be confirmed.
+    Unconfirmed,
+    Deleted,
+}
+
+/// Recent lists of Topics by namespace, read from the API server because a cache may miss a new
+/// object. Concurrent deletions share one list, as listing is expensive.
+#[derive(Debug, Default)]
+pub(crate) struct Others(Mutex<HashMap<String, Arc<tokio::sync::Mutex<Known>>>>);
+
+/// Per-namespace state.
+#[derive(Debug, Default)]
+struct Known {
+    last: Option<Look>,
+    graces: Graces,
+}
+
+/// Snapshot of a namespace's Topics.
+#[derive(Debug)]
+struct Look {
+    begun: Instant,
+    /// Objects that are not being deleted, by Cluster and topic.
+    objects: HashMap<(String, String), Vec<Named>>,
+    /// UIDs of all objects, including terminating ones.
+    uids: HashSet<String>,
+    /// Number of topics that are about to be deleted, by Cluster.
+    deletions: HashMap<String, usize>,
+}
+
+#[derive(Debug)]
+struct Named {
+    name: String,
+    uid: Option<String>,
+}
+
+impl Others {
+    /// Decides whether to keep or delete the topic of a deleted object.
+    pub(crate) async fn fate(&self, client: &Client, object: &Topic) -> Result<Fate, ApiFailure> {
+        let namespace = object.namespace().unwrap_or_default();
+        let known = {
+            let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            Arc::clone(all.entry(namespace.clone()).or_default())
+        };
+        let mut known = known.lock().await;
+        let (end, now) = (known.graces.end(object), Instant::now());
+        let is_over = end <= now;
+        // A list from before the end of the grace period may miss a successor.
+        let is_new = |look: &Look| look.begun.elapsed() < FRESH && (!is_over || look.begun >= end);
+        let look = match known.last.take().filter(is_new) {
+            Some(look) => look,
+            None => {
+                let look = Look::at(client, &namespace).await?;
+                known.graces.retain(&look.uids);
+                look
+            }
+        };
+        let others: Vec<String> = look.others(object).map(|other| other.name.clone()).collect();
+        let deletions = look.deletions.get(&object.spec.cluster_ref.name).copied().unwrap_or(0);
+        known.last = Some(look);
+        drop(known);
+        for other in others {
+            if is_left(client, object, &other).await? {
+                return Ok(Fate::Kept(other));
+            }
+        }
+        if needs_confirmation(object, deletions) {
+            return Ok(Fate::Unconfirmed);
+        }
+        Ok(if is_over { Fate::Deleted } else { Fate::Undecided(end.duration_since(now)) })
+    }
+
+    #[cfg(test)]
+    pub(crate) async fn end_graces(&self) {
+        let all: Vec<_> = self.0.lock().unwrap().values().cloned().collect();
+        for known in all {
+            let mut known = known.lock().await;
+            known.last = None;
+            known.graces.end_all();
+        }
+    }
+}
+
+/// A deletion that was held stays held, so that confirming some topics releases no others.
+fn needs_confirmation(object: &Topic, deletions: usize) -> bool {
+    let was_held = object.annotations().contains_key(HELD);
+    let confirmed = object.annotations().get(CONFIRM_DELETION);
+    (was_held || deletions > MAX_UNCONFIRMED)
+        && !confirmed.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
+}
+
+/// Returns whether `other` is still live. Two objects deleted together must not retain the topic
+/// for each other.
+async fn is_left(client: &Client, object: &Topic, other: &str) -> Result<bool, ApiFailure> {
+    let namespace = object.namespace().unwrap_or_default();
+    let found = api::get_any::<Topic>(client, &namespace, other).await?;
+    let look = Look::of(found.as_slice());
+    Ok(look.others(object).next().is_some())
+}
+
+impl Look {
+    async fn at(client: &Client, namespace: &str) -> Result<Self, ApiFailure> {
+        let mut look = Self::of(&[]);
+        api::each::<Topic>(client, namespace, |object| look.take(object)).await?;
+        Ok(look)
+    }
+
+    fn of(objects: &[DynamicObject]) -> Self {
+        let mut look = Self {
+            begun: Instant::now(),
+            objects: HashMap::new(),
+            uids: HashSet::new(),
+            deletions: HashMap::new(),
+        };
+        objects.iter().for_each(|object| look.take(object));
+        look
+    }
+
+    fn take(&mut self, object: &DynamicObject) {
+        self.uids.extend(object.uid());
+        let text = |path: &str| object.data.pointer(path).and_then(serde_json::Value::as_str);
+        let (name, cluster) = (object.name_any(), text("/spec/clusterRef/name"));
+        let Some(cluster) = cluster else { return };
+        if api::is_deleted(object) {
+            *self.deletions.entry(cluster.to_owned()).or_default() +=
+                usize::from(finalizer::has(object));
+            return;
+        }
+        let topic = text("/spec/topicName").unwrap_or(&name).to_owned();
+        let named = Named { uid: object.uid(), name };
+        self.objects.entry((cluster.to_owned(), topic)).or_default().push(named);
+    }
+
+    /// Other objects for the same topic.
+    fn others(&self, object: &Topic) -> impl Iterator<Item = &Named> {
+        let key = (object.spec.cluster_ref.name.clone(), object.kafka_name().to_owned());
+        let uid = object.uid();
+        self.objects.get(&key).into_iter().flatten().filter(move |other| other.uid != uid)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn object<K: serde::de::DeserializeOwned>(name: &str, metadata: Value, spec: Value) -> K {
+        let mut all = json!({"name": name, "namespace": "n", "uid": name});
+        all.as_object_mut().unwrap().extend(metadata.as_object().unwrap().clone());
+        let object = json!({"apiVersion": crds::API_VERSION, "kind": "Topic", "metadata": all, "spec": spec});
+        serde_json::from_value(object).unwrap()
+    }
+
+    #[test]
+    fn reference_in_same_cluster_retains_topic() {
+        let deleted = json!({"deletionTimestamp": "2026-01-01T00:00:00Z"});
+        let old: Topic = object(
+            "old",
+            deleted.clone(),
+            json!({"clusterRef": {"name": "c"}, "topicName": "lines"}),
+        );
+        for (name, metadata, spec, keeps) in [
+            (
+                "new",
+                json!({}),
+                json!({"clusterRef": {"name": "c"}, "topicName": "lines", "later": 1}),
+                true,
+            ),
+            ("lines", json!({}), json!({"clusterRef": {"name": "c"}}), true),
+            ("old", json!({}), json!({"clusterRef": {"name": "c"}, "topicName": "lines"}), false),
+            ("gone", deleted, json!({"clusterRef": {"name": "c"}, "topicName": "lines"}), false),
+            ("other", json!({}), json!({"clusterRef": {"name": "d"}, "topicName": "lines"}), false),
+            ("more", json!({}), json!({"clusterRef": {"name": "c"}}), false),
+        ] {
+            let look = Look::of(&[object(name, metadata, spec)]);
+            assert_eq!(look.others(&old).count(), usize::from(keeps), "{name}");
+        }
+    }
+}
